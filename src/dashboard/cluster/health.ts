@@ -26,6 +26,7 @@ export function healthOf(cluster: ClusterAnswer): Health {
     ...missingNodes(cluster, away),
     ...ownState(cluster),
     ...failedBackup(cluster),
+    ...unprunedBackups(cluster),
     ...newCopies(cluster),
     ...fewCopies(cluster),
     ...movements(cluster),
@@ -114,6 +115,15 @@ function* failedBackup({ backups }: ClusterAnswer): Iterable<Finding> {
     weight: "warning",
     text: `The last backup failed on ${node}: ${message}`,
     advice: "It is tried again by itself. One to a file of your choice: minikey backup FILE",
+  };
+}
+
+function* unprunedBackups({ backups }: ClusterAnswer): Iterable<Finding> {
+  if (backups?.last?.pruneFailure === undefined) return;
+  yield {
+    weight: "warning",
+    text: `Old backups cannot be removed on ${backups.last.node}: ${backups.last.pruneFailure}`,
+    advice: "It is tried again after the next backup.",
   };
 }
 

@@ -60,7 +60,7 @@ export async function loadConfig(sources: ConfigSources): Promise<LoadedConfig> 
   const warnings: string[] = [];
   const given: GivenByKey = new Map();
   const path = configFileOf(sources);
-  if (path !== undefined) await addFile(path, given, problems);
+  if (path !== undefined) await addFile(expandHome(path), given, problems);
   addEnvironment(sources, given, problems, warnings);
   addFlags(sources, given);
   const config = validate(given, problems);

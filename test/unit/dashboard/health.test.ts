@@ -110,6 +110,12 @@ describe("the cluster's health", () => {
     assert.equal(findings[0]?.text, "The last backup failed on n2: no space left on device");
   });
 
+  it("names old backups that cannot be removed", () => {
+    const last = { takenAtMs: 1, node: "n2", file: "b", sizeBytes: 1, keys: 1, pruneFailure: "EACCES" };
+    const { findings } = healthOf(cluster({ backups: { directory: "/b", everySeconds: 60, keep: 2, last } }));
+    assert.equal(findings[0]?.text, "Old backups cannot be removed on n2: EACCES");
+  });
+
   it("says what is on the move, which is no worry", () => {
     const { state, findings } = healthOf(
       cluster({

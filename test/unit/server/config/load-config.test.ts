@@ -398,8 +398,10 @@ describe("the file", () => {
       else process.env["HOME"] = before.home;
     });
     const config = await writeConfig(t, "data: ~/minikey\n");
+    await writeFile(join(home, "own.yaml"), "data: ~/minikey\n");
     for (const sources of [
       { flags: { config } },
+      { environment: { MINIKEY_CONFIG: "~/own.yaml" } },
       { flags: { data: "~/minikey" } },
       { environment: { MINIKEY_DATA: "~/minikey" } },
     ]) {
