@@ -74,6 +74,18 @@ export class Glob {
     return this.#firstStar === this.#lastStar ? 0 : Math.max(1, wordsFor(this.wildSegmentBytesMax));
   }
 
+  /** The longest run of plain bytes behind the prefix: every match has it somewhere behind its own. */
+  get infix(): Key {
+    const tokens = this.#tokens;
+    let [start, end] = [0, 0];
+    let runStart = this.prefix.length;
+    for (let token = runStart; token < tokens.length; token = behindToken(tokens, token)) {
+      if (tokens[token] >= BYTE_VALUES) runStart = behindToken(tokens, token);
+      else if (token + 1 - runStart > end - start) [start, end] = [runStart, token + 1];
+    }
+    return textOf(tokens.subarray(start, end));
+  }
+
   matches(key: Key): boolean {
     const tokens = this.#tokens;
     // As there: the loop that takes stars is never entered.
@@ -109,9 +121,10 @@ function prefixOf(pattern: Key, tokens: Uint16Array): Key {
   let length = 0;
   while (length < tokens.length && tokens[length] < BYTE_VALUES) length += 1;
   const prefix = pattern.slice(0, length);
-  if (!prefix.includes("\\")) return prefix;
-  return Array.from(tokens.subarray(0, length), (byte) => String.fromCharCode(byte)).join("");
+  return prefix.includes("\\") ? textOf(tokens.subarray(0, length)) : prefix;
 }
+
+const textOf = (bytes: Uint16Array): Key => Array.from(bytes, (byte) => String.fromCharCode(byte)).join("");
 
 /**
  * Holds the segment from `start` to `end` against the text at `from`, which has room for it. Returns where the match

@@ -1,11 +1,11 @@
 /** The topics that anybody in the cluster listens to. Pure: it knows neither connections nor time. */
+import { PatternIndex } from "../../commands/glob/pattern-index.js";
 import type { Key } from "../../core/bytes.js";
 import { ChurnMap } from "../../core/churn-map.js";
 import type { NodeId } from "../../core/ids.js";
 import { ITEMS_A_QUEUED_STEP } from "../../core/step-queue.js";
 import { visitWhile, type Work } from "../../core/work.js";
 import type { ChannelKind, Subscriber, TopicKind } from "../protocol/pubsub-control.js";
-import { PatternIndex } from "./pattern-index.js";
 import { type Remote, Topic } from "./topic.js";
 
 export class TopicTable {
