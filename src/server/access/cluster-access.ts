@@ -28,9 +28,10 @@ import type { SharedDocument } from "../../node/protocol/shared-document.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Logger } from "../../ports/logger.js";
 import { DenialLog } from "./denial-log.js";
+import { PasswordRules } from "./password-rules.js";
 import { Passwords } from "./passwords.js";
 import { newToken, userOfToken } from "./tokens.js";
-import { newRecipe, recipeOf, sha256Hex } from "./verifier.js";
+import { type UsersChange, UsersUpdates } from "./users-updates.js";
 
 export interface ClusterAccessParts {
   readonly document: SharedDocument;
@@ -54,6 +55,7 @@ export class ClusterAccess implements AccessControl {
   readonly #parts: ClusterAccessParts;
   readonly #accounts: Accounts;
   readonly #passwords: Passwords;
+  readonly #updates: UsersUpdates;
   readonly #known: Promise<void>;
   #onKnown: () => void = () => undefined;
   #document: UsersDocument;
@@ -65,6 +67,7 @@ export class ClusterAccess implements AccessControl {
     this.denials = new DenialLog(parts.clock);
     this.#accounts = new Accounts(parts.catalog, parts.keyspaces);
     this.#passwords = new Passwords(parts.clock);
+    this.#updates = new UsersUpdates(parts.document, parts.catalog);
     this.#known = new Promise((resolve) => {
       this.#onKnown = resolve;
     });
@@ -112,11 +115,9 @@ export class ClusterAccess implements AccessControl {
   }
 
   async #setFirstPassword(password: string): Promise<void> {
-    const rule = keyFromText(`>${password}`);
+    const change = await this.#changeOf(DEFAULT_USER, [keyFromText(`>${password}`)]);
     await this.#parts.document.update(async (text) =>
-      text === undefined
-        ? JSON.stringify(await this.#changed(this.#document, DEFAULT_USER, [rule]))
-        : undefined,
+      text === undefined ? JSON.stringify(await change(this.#document)) : undefined,
     );
   }
 
@@ -272,7 +273,7 @@ export class ClusterAccess implements AccessControl {
 
   /** Makes or changes a user, by rules in Latin-1. Rejects with what is wrong with them; then nothing has changed. */
   async setUser(name: string, rules: readonly Key[]): Promise<void> {
-    await this.#update((document) => this.#changed(document, name, rules));
+    await this.#updates.make(await this.#changeOf(name, rules));
   }
 
   /** Resolves with how many there were. */
@@ -281,7 +282,7 @@ export class ClusterAccess implements AccessControl {
       throw new MinikeyError("BAD_REQUEST", "The 'default' user cannot be removed");
     }
     let deleted = 0;
-    await this.#update((document) => {
+    await this.#updates.make((document) => {
       const left = withoutUsers(document, new Set(names));
       deleted = document.users.length - left.users.length;
       return Promise.resolve(left);
@@ -293,7 +294,7 @@ export class ClusterAccess implements AccessControl {
   async makeToken(name: string, ttlSeconds: number): Promise<string> {
     const nowMs = this.#parts.nowMs();
     const { token, stored } = newToken(nowMs + ttlSeconds * 1000);
-    await this.#update((document) => {
+    await this.#updates.make((document) => {
       const user = expectUser(document, name);
       const tokens = [...(user.tokens ?? []).filter(({ expiresAtMs }) => expiresAtMs > nowMs), stored];
       if (tokens.length > TOKENS_MAX) {
@@ -313,7 +314,7 @@ export class ClusterAccess implements AccessControl {
   /** One of the user's tokens, or all of them. Resolves with how many there were. */
   async revokeTokens(name: string, id: string | undefined): Promise<number> {
     let revoked = 0;
-    await this.#update((document) => {
+    await this.#updates.make((document) => {
       const user = expectUser(document, name);
       const before = user.tokens ?? [];
       const tokens = id === undefined ? [] : before.filter((token) => token.id !== id);
@@ -323,20 +324,23 @@ export class ClusterAccess implements AccessControl {
     return revoked;
   }
 
-  async #update(change: (document: UsersDocument) => Promise<UsersDocument>): Promise<void> {
-    const { document, catalog } = this.#parts;
-    await document.update(async (text) => {
-      const before = text === undefined ? firstDocument(catalog) : parseDocument(text);
-      const after = await change(before);
-      return after === before ? undefined : JSON.stringify(after);
-    });
+  /** Hashes the passwords first, so that other changes need not wait for that. */
+  async #changeOf(name: string, rules: readonly Key[]): Promise<UsersChange> {
+    const passwords = new PasswordRules(rules, this.#passwords);
+    await passwords.verifiersFor(this.accountOf(name)?.user.verifiers ?? []);
+    return (document) => this.#changed(document, name, rules, passwords);
   }
 
-  async #changed(document: UsersDocument, name: string, rules: readonly Key[]): Promise<UsersDocument> {
+  async #changed(
+    document: UsersDocument,
+    name: string,
+    rules: readonly Key[],
+    passwords: PasswordRules,
+  ): Promise<UsersDocument> {
     const { catalog } = this.#parts;
     const stored = document.users.find((user) => user.name === name);
     const user = stored === undefined ? newUser(name, catalog) : userToChange(stored, rules, catalog);
-    const verifiers = await this.#verifiersFor(rules, user.verifiers);
+    const verifiers = await passwords.verifiersFor(user.verifiers);
     const verifiersOf = (rule: Key) => verifiers.get(rule) ?? [];
     const changed = withUser(document, applyRules(user, rules, { catalog, verifiersOf }));
     // Throws for rules that cannot be read back: stored, they would lock the user out.
@@ -344,27 +348,6 @@ export class ClusterAccess implements AccessControl {
     if (stored?.tokens === undefined || !rules.some((rule) => /^reset(?:pass)?$/i.test(rule))) return changed;
     // What was handed out before is not to outlast the password.
     return replaceUser(changed, { ...expectUser(changed, name), tokens: [] });
-  }
-
-  /** Of the rules about passwords: by each recipe that the user's have, so that the same password is found again. */
-  async #verifiersFor(rules: readonly Key[], known: readonly string[]): Promise<Map<Key, readonly string[]>> {
-    const recipes = [...new Set(known.flatMap((verifier) => recipeOf(verifier) ?? []))];
-    if (recipes.length === 0) recipes.push(newRecipe());
-    const verifiers = new Map<Key, readonly string[]>();
-    for (const rule of rules) {
-      if (!/^[><#!]/.test(rule)) continue;
-      const rest = rule.slice(1);
-      if (/^[#!]/.test(rule) && !/^[0-9a-f]{64}$/.test(rest)) {
-        verifiers.set(rule, recipeOf(rest) === undefined ? [] : [rest]);
-        continue;
-      }
-      const sha256 = /^[><]/.test(rule) ? sha256Hex(Buffer.from(rest, "latin1")) : rest;
-      verifiers.set(
-        rule,
-        await Promise.all(recipes.map((recipe) => this.#passwords.verifier(sha256, recipe, "rules"))),
-      );
-    }
-    return verifiers;
   }
 }
 

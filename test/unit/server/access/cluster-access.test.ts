@@ -5,6 +5,7 @@ import { makeArgs } from "../../../../src/commands/types.js";
 import { type ErrorCode, MinikeyError } from "../../../../src/core/errors.js";
 import { keyspaceId } from "../../../../src/core/ids.js";
 import type { ClusterAccess } from "../../../../src/server/access/cluster-access.js";
+import { Passwords } from "../../../../src/server/access/passwords.js";
 import { accessTo } from "../../../../src/server/access-to.js";
 import { HandClock } from "../../../support/hand-clock.js";
 import { LogRecorder } from "../../../support/log-recorder.js";
@@ -273,6 +274,39 @@ describe("users", () => {
     const stored = JSON.parse(database.users.text ?? "") as { users: { rules: string[] }[] };
     assert.ok(stored.users[1].rules.includes("+vector.find"));
     assert.deepEqual(stored.users[2], users[2]);
+  });
+});
+
+describe("changes of users at the same time", () => {
+  it("share a write, and a wrong one fails alone", async (t) => {
+    const { access, database } = await setUpKnown();
+    const updates = t.mock.method(database.users, "update").mock;
+    const rules = ["on", "on", "+nosuch", "on", "on"];
+    const results = await Promise.allSettled(rules.map((rule, i) => access.setUser(`u${i}`, [rule])));
+    assert.deepEqual(
+      results.map(({ status }) => status === "fulfilled"),
+      rules.map((rule) => rule === "on"),
+    );
+    assert.equal(access.accounts.map(({ user }) => user.name).join(), "default,u0,u1,u3,u4");
+    assert.equal(updates.callCount(), 2);
+  });
+
+  it("all fail with their write, and later ones are made", async () => {
+    const { access, database } = await setUpKnown();
+    const heal = cutOff(database.users);
+    const changes = ["a", "b", "c"].map((name) => access.setUser(name, ["on"]));
+    await Promise.all(changes.map((change) => assert.rejects(change, { code: "NO_QUORUM" })));
+    heal();
+    await access.setUser("d", ["on"]);
+    assert.equal(access.accounts.map(({ user }) => user.name).join(), "d,default");
+  });
+
+  it("hash a password once, although another node was faster", async (t) => {
+    const { access, database, clock, logger } = await setUpKnown();
+    const otherNode = accessTo({ database, clock, logger });
+    const hashes = t.mock.method(Passwords.prototype, "verifier").mock;
+    await Promise.all([access.setUser("app", ["on", ">secret"]), otherNode.setUser("other", ["on"])]);
+    assert.deepEqual([access.accounts.length, hashes.callCount()], [3, 1]);
   });
 });
 
