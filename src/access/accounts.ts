@@ -7,10 +7,10 @@ import { wrongArity } from "../commands/errors.js";
 import type { Args, CommandSpec } from "../commands/types.js";
 import { MinikeyError } from "../core/errors.js";
 import type { Principal, SelectedKeyspace } from "./access-control.js";
-import type { ChannelUse } from "./channel-uses.js";
+import { type ChannelUse, channelUsesOf } from "./channel-uses.js";
 import type { CommandCatalog } from "./command-catalog.js";
 import { DeniedError, noAuth } from "./denied.js";
-import { commandInside, keyUsesOf, unwrapped } from "./key-uses.js";
+import { commandInside, type KeyUse, keyUsesOf, unwrapped } from "./key-uses.js";
 import { type KeyspaceLookup, reachedKeyspace } from "./reached-keyspace.js";
 import { type Asked, type Denial, isCloser, Selector } from "./selector.js";
 import { newUser, type User } from "./user.js";
@@ -59,6 +59,8 @@ export class Accounts {
   /** The program that the node runs in: it could read the data directory as well, and may do everything. */
   readonly program: Principal;
   #areKnown = false;
+  /** Those that the latest `follow` has made. */
+  readonly #changed = new Set<Account>();
 
   constructor(catalog: CommandCatalog, keyspaces: KeyspaceLookup) {
     this.#catalog = catalog;
@@ -79,6 +81,7 @@ export class Accounts {
   /** Takes over the users. Returns the names of those whose rules this version cannot read: they have no rights here. */
   follow({ users }: UsersDocument, areKnown: boolean): readonly string[] {
     const unreadable: string[] = [];
+    this.#changed.clear();
     const gone = new Set(this.#logins.keys());
     for (const stored of users) {
       gone.delete(stored.name);
@@ -98,6 +101,7 @@ export class Accounts {
     const before = login?.account;
     if (before !== undefined && isSame(before.stored, stored)) return;
     const account = this.#read(stored, unreadable);
+    this.#changed.add(account);
     if (login !== undefined && before?.stored.id === stored.id) login.account = account;
     else {
       this.#remove(stored.name);
@@ -172,13 +176,14 @@ export class Accounts {
     return account?.isUnlimited === true && account.hasAllChannels;
   }
 
-  /** Whether a client may go on listening. */
+  /** Whether a client may go on listening after the latest `follow`. Its topics count only if its user has changed. */
   mayListen(principal: Principal | undefined, topics: Iterable<ChannelUse>): boolean {
     const account = accountOf(principal ?? this.#anonymous);
-    if (account === undefined || account.hasAllChannels) return account !== undefined;
-    const { root, selectors } = account.user;
+    if (account === undefined) return false;
+    if (account.hasAllChannels || !this.#changed.has(account)) return true;
+    const selectors = [account.user.root, ...account.user.selectors];
     for (const topic of topics) {
-      if (![root, ...selectors].some((selector) => selector.allowsChannel(topic))) return false;
+      if (!selectors.some((selector) => selector.allowsChannel(topic))) return false;
     }
     return true;
   }
@@ -212,7 +217,9 @@ export class Accounts {
    */
   denialOf({ user }: Account, spec: CommandSpec, args: Args, selected: SelectedKeyspace): Denial | undefined {
     const keyspace = reachedKeyspace(spec, args, selected, this.#keyspaces);
-    return closestDenial(user, { spec, args, keyspace, keys: () => keyUsesOf(spec, args) });
+    let uses: readonly KeyUse[] | undefined;
+    const keys = () => (uses ??= keyUsesOf(spec, args));
+    return closestDenial(user, { spec, args, keyspace, keys, channels: channelUsesOf(spec, args) });
   }
 }
 

@@ -8,7 +8,7 @@ import { type Key, keyToText } from "../core/bytes.js";
 import { MinikeyError } from "../core/errors.js";
 import { CATEGORIES, type CommandCatalog } from "./command-catalog.js";
 import { hasMissingSubcommands, isMissingCommand } from "./missing-commands.js";
-import { ALL_COMMANDS, isNumber, Selector, type SelectorFields } from "./selector.js";
+import { ALL_COMMANDS, isNumber, type KeyPattern, Selector, type SelectorFields } from "./selector.js";
 import { keyPattern, newUser, type User } from "./user.js";
 
 export interface RuleContext {
@@ -39,8 +39,35 @@ const PATTERN_TOO_LONG = `A pattern has at most ${PATTERN_BYTES_MAX} bytes`;
 /** Why a rule cannot be applied. */
 class RuleProblem extends Error {}
 
+/** A selector's fields while rules change them in place, so that a rule costs the same however many came before it. */
+interface SelectorDraft {
+  commands: SelectorFields["commands"];
+  /** By their patterns. */
+  keys: Map<Key, KeyPattern> | "all";
+  channels: Set<Key> | "all";
+  databases: SelectorFields["databases"];
+}
+
+interface UserDraft extends Omit<User, "root" | "selectors"> {
+  readonly root: SelectorDraft;
+  readonly selectors: Selector[];
+}
+
+function draftOf(user: User): UserDraft {
+  const { fields } = user.root;
+  const keys = fields.keys === "all" ? "all" : new Map(fields.keys.map((key) => [key.pattern, key]));
+  const channels = fields.channels === "all" ? "all" : new Set(fields.channels);
+  return { ...user, root: { ...fields, keys, channels }, selectors: [...user.selectors] };
+}
+
+function selectorOf(draft: SelectorDraft, catalog: CommandCatalog): Selector {
+  const keys = draft.keys === "all" ? "all" : [...draft.keys.values()];
+  const channels = draft.channels === "all" ? "all" : [...draft.channels];
+  return new Selector({ ...draft, keys, channels }, catalog);
+}
+
 export function applyRules(user: User, words: readonly Key[], context: RuleContext): User {
-  let changed = user;
+  let changed = draftOf(user);
   for (const rule of joinSelectors(words)) {
     try {
       changed = applyRule(changed, rule, context);
@@ -50,7 +77,7 @@ export function applyRules(user: User, words: readonly Key[], context: RuleConte
       throw new MinikeyError("BAD_REQUEST", `Error in ACL SETUSER modifier '${shown}': ${error.message}`);
     }
   }
-  return changed;
+  return { ...changed, root: selectorOf(changed.root, context.catalog) };
 }
 
 /** A selector may come as several words. */
@@ -58,8 +85,7 @@ function joinSelectors(words: readonly Key[]): Key[] {
   const rules: Key[] = [];
   for (let i = 0; i < words.length; i += 1) {
     const start = i;
-    let rule = words[i];
-    while (rule.startsWith("(") && !rule.endsWith(")")) {
+    while (words[start].startsWith("(") && !words[i].endsWith(")")) {
       i += 1;
       if (i === words.length) {
         const shown = keyToText(words[start]);
@@ -68,14 +94,13 @@ function joinSelectors(words: readonly Key[]): Key[] {
           `Unmatched parenthesis in acl selector starting at '${shown}'.`,
         );
       }
-      rule += ` ${words[i]}`;
     }
-    rules.push(rule);
+    rules.push(words.slice(start, i + 1).join(" "));
   }
   return rules;
 }
 
-function applyRule(user: User, rule: Key, context: RuleContext): User {
+function applyRule(user: UserDraft, rule: Key, context: RuleContext): UserDraft {
   const { catalog } = context;
   switch (rule.toLowerCase()) {
     case "":
@@ -95,18 +120,18 @@ function applyRule(user: User, rule: Key, context: RuleContext): User {
     case "clearselectors":
       return { ...user, selectors: [] };
     case "reset":
-      return { ...newUser(user.name, catalog), sanitizing: "sanitize-payload" };
+      return { ...draftOf(newUser(user.name, catalog)), sanitizing: "sanitize-payload" };
   }
   if (/^[>#]/.test(rule)) return withPassword(user, rule, context);
   if (/^[<!]/.test(rule)) return withoutPassword(user, rule, context);
   if (rule.startsWith("(") && rule.endsWith(")")) {
-    let fields = newUser("", catalog).root.fields;
+    const { root: draft } = draftOf(newUser("", catalog));
     for (const word of rule.slice(1, -1).split(" ")) {
-      if (word !== "") fields = applyToSelector(fields, word, context);
+      if (word !== "") applyToSelector(draft, word, context);
     }
-    return { ...user, selectors: [...user.selectors, new Selector(fields, catalog)] };
-  }
-  return { ...user, root: new Selector(applyToSelector(user.root.fields, rule, context), catalog) };
+    user.selectors.push(selectorOf(draft, catalog));
+  } else applyToSelector(user.root, rule, context);
+  return user;
 }
 
 // --- Passwords ---
@@ -121,7 +146,7 @@ function checkHash(rule: Key): void {
     throw new RuleProblem(NO_HASH);
 }
 
-function withPassword(user: User, rule: Key, context: RuleContext): User {
+function withPassword(user: UserDraft, rule: Key, context: RuleContext): UserDraft {
   checkHash(rule);
   const verifiers = context.verifiersOf(rule);
   if (verifiers.length === 0) throw new RuleProblem(NO_HASH);
@@ -130,7 +155,7 @@ function withPassword(user: User, rule: Key, context: RuleContext): User {
   return { ...user, needsNoPassword: false, verifiers: kept };
 }
 
-function withoutPassword(user: User, rule: Key, context: RuleContext): User {
+function withoutPassword(user: UserDraft, rule: Key, context: RuleContext): UserDraft {
   checkHash(rule);
   const removed = context.verifiersOf(rule);
   const left = user.verifiers.filter((verifier) => !removed.includes(verifier));
@@ -140,34 +165,37 @@ function withoutPassword(user: User, rule: Key, context: RuleContext): User {
 
 // --- Rights ---
 
-function applyToSelector(fields: SelectorFields, rule: Key, context: RuleContext): SelectorFields {
+function applyToSelector(draft: SelectorDraft, rule: Key, context: RuleContext): void {
+  Object.assign(draft, changeOf(draft, rule, context));
+}
+
+function changeOf(draft: SelectorDraft, rule: Key, context: RuleContext): Partial<SelectorDraft> {
   switch (rule.toLowerCase()) {
     case "allkeys":
     case "~*":
-      return { ...fields, keys: "all" };
+      return { keys: "all" };
     case "resetkeys":
-      return { ...fields, keys: [] };
+      return { keys: new Map() };
     case "allchannels":
     case "&*":
-      return { ...fields, channels: "all" };
+      return { channels: "all" };
     case "resetchannels":
-      return { ...fields, channels: [] };
+      return { channels: new Set() };
     case "alldbs":
-      return { ...fields, databases: "all" };
+      return { databases: "all" };
     case "resetdbs":
-      return { ...fields, databases: [] };
+      return { databases: [] };
     case "allcommands":
     case ALL_COMMANDS:
-      return { ...fields, commands: [ALL_COMMANDS] };
+      return { commands: [ALL_COMMANDS] };
     case "nocommands":
     case "-@all":
-      return { ...fields, commands: [] };
+      return { commands: [] };
   }
-  if (/^[~%]/.test(rule)) return { ...fields, keys: withKeys(fields.keys, rule, context) };
-  if (rule.startsWith("&"))
-    return { ...fields, channels: withChannel(fields.channels, rule.slice(1), context) };
-  if (/^db=/i.test(rule)) return { ...fields, databases: databasesOf(rule.slice("db=".length)) };
-  if (/^[+-]/.test(rule)) return { ...fields, commands: withCommand(fields.commands, rule, context) };
+  if (/^[~%]/.test(rule)) return { keys: addKeys(draft.keys, rule, context) };
+  if (rule.startsWith("&")) return { channels: addChannel(draft.channels, rule.slice(1), context) };
+  if (/^db=/i.test(rule)) return { databases: databasesOf(rule.slice("db=".length)) };
+  if (/^[+-]/.test(rule)) return { commands: withCommand(draft.commands, rule, context) };
   throw new RuleProblem(SYNTAX);
 }
 
@@ -175,31 +203,26 @@ function applyToSelector(fields: SelectorFields, rule: Key, context: RuleContext
 const HAS_BLANK = /[ \t\n\v\f\r\0]/;
 
 /** `~pattern`, or `%R~pattern`, `%W~pattern`, `%RW~pattern`. */
-function withKeys(keys: SelectorFields["keys"], rule: Key, context: RuleContext): SelectorFields["keys"] {
+function addKeys(keys: SelectorDraft["keys"], rule: Key, context: RuleContext): SelectorDraft["keys"] {
   // Stored rules may have a pattern behind `~*`: it adds nothing.
   if (keys === "all" && context.isStored !== true) throw new RuleProblem(ALL_KEYS_ALREADY);
   const [, access, pattern] = /^(~|%(?:R|W|RW|WR)~)([^]*)$/i.exec(rule) ?? [];
   if (pattern === undefined || HAS_BLANK.test(pattern)) throw new RuleProblem(SYNTAX);
   checkPatternLength(pattern, context);
   if (keys === "all") return keys;
-  const known = keys.find((key) => key.pattern === pattern);
+  const known = keys.get(pattern);
   const reads = access === "~" || /r/i.test(access) || known?.reads === true;
   const writes = access === "~" || /w/i.test(access) || known?.writes === true;
   // It is described as `~*`, which means all keys.
   if (pattern === "*" && reads && writes) return "all";
-  const added = keyPattern(pattern, reads, writes);
-  return known === undefined ? [...keys, added] : keys.map((key) => (key === known ? added : key));
+  return keys.set(pattern, keyPattern(pattern, reads, writes));
 }
 
-function withChannel(
-  channels: SelectorFields["channels"],
-  channel: Key,
-  context: RuleContext,
-): SelectorFields["channels"] {
+function addChannel(channels: SelectorDraft["channels"], channel: Key, context: RuleContext): Set<Key> {
   if (channels === "all") throw new RuleProblem(ALL_CHANNELS_ALREADY);
   if (HAS_BLANK.test(channel)) throw new RuleProblem(SYNTAX);
   checkPatternLength(channel, context);
-  return channels.includes(channel) ? channels : [...channels, channel];
+  return channels.add(channel);
 }
 
 function checkPatternLength(pattern: Key, { isStored }: RuleContext): void {

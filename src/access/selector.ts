@@ -5,13 +5,12 @@
 import { Glob } from "../commands/glob/glob.js";
 import type { Args, CommandSpec } from "../commands/types.js";
 import type { Key } from "../core/bytes.js";
-import { type ChannelUse, channelUsesOf } from "./channel-uses.js";
+import type { ChannelUse } from "./channel-uses.js";
 import type { CommandCatalog } from "./command-catalog.js";
 import type { KeyUse } from "./key-uses.js";
+import { type Pattern, PatternList } from "./pattern-list.js";
 
-export interface KeyPattern {
-  readonly pattern: Key;
-  readonly glob: Glob;
+export interface KeyPattern extends Pattern {
   readonly reads: boolean;
   readonly writes: boolean;
 }
@@ -59,6 +58,7 @@ export interface Asked {
   readonly args: Args;
   /** Throws `MinikeyError` for arguments that the command does not take. */
   keys(): readonly KeyUse[];
+  readonly channels: readonly ChannelUse[];
   /** `none` for a command that reaches no data, `all` for one that reaches all keyspaces. */
   readonly keyspace: KeyspaceNames | "none" | "all";
 }
@@ -67,43 +67,41 @@ export const ALL_COMMANDS = "+@all";
 
 export class Selector {
   readonly fields: SelectorFields;
-  /** Undefined: all of them, also those that come with a later version. */
-  readonly #commands: ReadonlySet<CommandSpec> | undefined;
-  /** Of commands that are allowed with these first arguments only, in upper case. */
-  readonly #firstArguments: ReadonlyMap<CommandSpec, ReadonlySet<string>>;
+  readonly #catalog: CommandCatalog;
+  /** Worked out at the first use: it takes kilobytes, and every node holds all selectors of all users. */
+  #allowed: Allowed | undefined = undefined;
   readonly #databases: ReadonlySet<string>;
-  /** By their patterns. */
-  readonly #channels: ReadonlyMap<Key, Glob>;
+  readonly #keys: PatternList<KeyPattern>;
+  readonly #channels: PatternList<Pattern>;
+  readonly #channelPatterns: ReadonlySet<Key>;
 
   constructor(fields: SelectorFields, catalog: CommandCatalog) {
     this.fields = fields;
-    const { commands, firstArguments } = commandsOf(fields.commands, catalog);
-    this.#commands = commands;
-    this.#firstArguments = firstArguments;
+    this.#catalog = catalog;
     this.#databases = new Set(fields.databases === "all" ? [] : fields.databases);
     const channels = fields.channels === "all" ? [] : fields.channels;
-    this.#channels = new Map(channels.map((pattern) => [pattern, new Glob(pattern)]));
+    this.#channels = new PatternList(channels.map((pattern) => ({ pattern, glob: new Glob(pattern) })));
+    this.#channelPatterns = new Set(channels);
+    this.#keys = new PatternList(fields.keys === "all" ? [] : fields.keys);
   }
 
   /** But for channels. */
   get allowsEverything(): boolean {
-    const { keys, databases } = this.fields;
-    return this.#commands === undefined && keys === "all" && databases === "all";
+    const { commands, keys, databases } = this.fields;
+    return areAll(commands) && keys === "all" && databases === "all";
   }
 
   denialOf(asked: Asked): Denial | undefined {
-    const { spec, args, keyspace } = asked;
+    const { spec, args, keyspace, channels } = asked;
     if (!this.#allowsCommand(spec, args)) return { reason: "command" };
     if (!this.#allowsKeyspace(keyspace)) {
       return { reason: "database", database: typeof keyspace === "string" ? undefined : keyspace.number };
     }
-    const { keys } = this.fields;
-    if (keys !== "all") {
+    if (this.fields.keys !== "all") {
       const uses = asked.keys();
-      const place = uses.findIndex((use) => !isAllowed(use, keys));
+      const place = uses.findIndex((use) => !isAllowed(use, this.#keys));
       if (place !== -1) return { reason: "key", key: uses[place].key, place };
     }
-    const channels = channelUsesOf(spec, args);
     const place = channels.findIndex((use) => !this.allowsChannel(use));
     return place === -1 ? undefined : { reason: "channel", channel: channels[place].name, place };
   }
@@ -111,15 +109,13 @@ export class Selector {
   /** To listen to a pattern takes the right to just that pattern, as in Redis. */
   allowsChannel({ name, isPattern }: ChannelUse): boolean {
     if (this.fields.channels === "all") return true;
-    if (isPattern) return this.#channels.has(name);
-    for (const glob of this.#channels.values()) if (glob.matches(name)) return true;
-    return false;
+    return isPattern ? this.#channelPatterns.has(name) : this.#channels.hasMatch(name, () => true);
   }
 
   #allowsCommand(spec: CommandSpec, args: Args): boolean {
-    if (this.#commands === undefined || this.#commands.has(spec) || spec.flags.includes("no_auth"))
-      return true;
-    const first = this.#firstArguments.get(spec);
+    const { commands, firstArguments } = (this.#allowed ??= commandsOf(this.fields.commands, this.#catalog));
+    if (commands === undefined || commands.has(spec) || spec.flags.includes("no_auth")) return true;
+    const first = firstArguments.get(spec);
     return first !== undefined && args.count > 1 && first.has(args.text(1).toUpperCase());
   }
 
@@ -134,22 +130,23 @@ export class Selector {
 }
 
 /** By one pattern alone, as in Redis: `%R~a*` and `%W~a` do not add up. */
-const isAllowed = ({ key, reads, writes }: KeyUse, patterns: readonly KeyPattern[]): boolean =>
-  patterns.some(
-    (allowed) => (allowed.reads || !reads) && (allowed.writes || !writes) && allowed.glob.matches(key),
-  );
+const isAllowed = ({ key, reads, writes }: KeyUse, patterns: PatternList<KeyPattern>): boolean =>
+  patterns.hasMatch(key, (allowed) => (allowed.reads || !reads) && (allowed.writes || !writes));
 
 export const isNumber = (text: string): boolean => /^\d+$/.test(text);
 
 interface Allowed {
+  /** Undefined: all of them, also those that come with a later version. */
   readonly commands: ReadonlySet<CommandSpec> | undefined;
+  /** Of commands that are allowed with these first arguments only, in upper case. */
   readonly firstArguments: ReadonlyMap<CommandSpec, ReadonlySet<string>>;
 }
 
+const areAll = (rules: readonly string[]): boolean => rules.length === 1 && rules[0] === ALL_COMMANDS;
+
 /** What this version does not know, a later one may have written: it adds nothing here. */
 function commandsOf(rules: readonly string[], catalog: CommandCatalog): Allowed {
-  if (rules.length === 1 && rules[0] === ALL_COMMANDS)
-    return { commands: undefined, firstArguments: new Map() };
+  if (areAll(rules)) return { commands: undefined, firstArguments: new Map() };
   const commands = new Set<CommandSpec>();
   const firstArguments = new Map<CommandSpec, Set<string>>();
   for (const rule of rules) {
