@@ -26,6 +26,9 @@ export interface DenialEntry extends DenialRecord {
 /** The same within this time is one entry. */
 const SAME_WITHIN_MS = 60_000;
 
+/** So many of the latest entries are searched for the same: a long log makes a denial cost no more. */
+const SEARCHED_MAX = 128;
+
 /** Of an object or a user's name, in characters: a script can make a key of many megabytes. */
 const TEXT_LENGTH_MAX = 1024;
 
@@ -40,8 +43,9 @@ export class DenialLog {
   /** `acllog-max-len`. As in Redis, a lower one takes effect with the next entry. */
   lengthMax = 128;
   readonly #clock: Clock;
-  /** The latest first. */
-  #entries: readonly DenialEntry[] = [];
+  /** The latest last. Those before the last `#length` are dropped, and removed when they are half of all. */
+  #entries: DenialEntry[] = [];
+  #length = 0;
   #nextId = 0;
 
   constructor(clock: Clock) {
@@ -61,7 +65,7 @@ export class DenialLog {
   add(given: DenialRecord): void {
     const record = { ...given, object: cutForLog(given.object), user: cutForLog(given.user) };
     const atMs = this.#clock.monotonicMs();
-    const same = this.#entries.find(
+    const same = this.#last(SEARCHED_MAX).findLast(
       (entry) =>
         entry.reason === record.reason &&
         entry.context === record.context &&
@@ -69,26 +73,33 @@ export class DenialLog {
         entry.user === record.user &&
         atMs - entry.atMs <= SAME_WITHIN_MS,
     );
-    const others = this.#entries.filter((entry) => entry !== same);
+    if (same === undefined) this.#length += 1;
+    else this.#entries.splice(this.#entries.lastIndexOf(same), 1);
     const updatedWallMs = Math.floor(this.#clock.wallMs());
     const { id, count, createdWallMs } = same ?? {
       id: this.#nextId++,
       count: 0,
       createdWallMs: updatedWallMs,
     };
-    const latest = { ...record, id, count: count + 1, atMs, createdWallMs, updatedWallMs };
-    this.#entries = [latest, ...others].slice(0, this.lengthMax);
+    this.#entries.push({ ...record, id, count: count + 1, atMs, createdWallMs, updatedWallMs });
+    this.#length = Math.min(this.#length, this.lengthMax);
+    if (this.#entries.length > 2 * this.#length) this.#entries = this.#last(this.#length);
+  }
+
+  #last(count: number): DenialEntry[] {
+    return this.#entries.slice(this.#entries.length - Math.min(count, this.#length));
   }
 
   /** The latest first. */
   latest(count: number): readonly (DenialEntry & { readonly ageSeconds: number })[] {
     const nowMs = this.#clock.monotonicMs();
-    return this.#entries
-      .slice(0, Math.max(0, count))
+    return this.#last(Math.max(0, count))
+      .toReversed()
       .map((entry) => Object.assign({ ageSeconds: (nowMs - entry.atMs) / 1000 }, entry));
   }
 
   clear(): void {
     this.#entries = [];
+    this.#length = 0;
   }
 }
