@@ -3,6 +3,7 @@
  * called, so that `--help` is quick.
  */
 
+import { existsSync } from "node:fs";
 import { Command, CommanderError } from "commander";
 import { VARIABLE_PREFIX, variableInstead } from "../server/config/node-config.js";
 import { VERSION } from "../server/version.js";
@@ -69,16 +70,17 @@ export async function run(args: readonly string[], runStart = importAndStart): P
   }
 }
 
-/**
- * Compose files pass on what is not set as empty, and commander would take that for a value. An empty `MINIKEY_HISTORY`
- * has a meaning: no history is kept.
- */
+/** Compose files pass on what is not set as empty, and commander would take that for a value. */
 function unsetEmptyVariables(environment: NodeJS.ProcessEnv): void {
   for (const [name, value] of Object.entries(environment)) {
-    if (value === "" && name.startsWith(VARIABLE_PREFIX) && name !== "MINIKEY_HISTORY")
+    if (value === "" && name.startsWith(VARIABLE_PREFIX) && !hasMeaningWhenEmpty(name))
       delete environment[name];
   }
 }
+
+/** No history is kept; and version 0.1.0 has made its cluster in the working directory, where it is gone on with. */
+const hasMeaningWhenEmpty = (name: string): boolean =>
+  name === "MINIKEY_HISTORY" || (name === "MINIKEY_DATA" && existsSync("cluster.json"));
 
 /** Other programs take passwords as flags, which all users of the machine can see. */
 function explainSecretFlag({ code, message }: CommanderError): void {

@@ -15,7 +15,7 @@ export type RunStart = (flags: StartFlags) => Promise<void>;
 
 /** Commander takes whatever follows for the value: `--data $UNSET --rebuild` would make a directory `--rebuild`. */
 function refuseFlagAsValue(command: Command): void {
-  const flags = new Set(command.options.map(({ long }) => long));
+  const flags = new Set(["-h", "--help", ...command.options.map(({ long }) => long)]);
   for (const option of command.options) {
     const value: unknown = command.getOptionValue(option.attributeName());
     const isTyped = command.getOptionValueSource(option.attributeName()) === "cli";

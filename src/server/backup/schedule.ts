@@ -100,6 +100,21 @@ export async function noteResult(
   return now;
 }
 
+/** Only while `file` is the last backup. Nothing else changes: a later try may have failed meanwhile. */
+export async function notePruneFailure(
+  document: SharedDocument,
+  file: string,
+  pruneFailure: string,
+): Promise<void> {
+  await document.update(async (text) => {
+    const stored = storedIn(text);
+    const { schedule } = stored;
+    if (schedule?.last?.file !== file) return undefined;
+    const last = { ...schedule.last, pruneFailure };
+    return JSON.stringify({ ...stored, schedule: { ...schedule, last } } satisfies Stored);
+  });
+}
+
 /**
  * Whether another node has noted a backup since this one began, and this one (undefined: it failed) is no later. Times count
  * only then: a backup that was there `before` is the older one, whatever a wrong clock has said of it.

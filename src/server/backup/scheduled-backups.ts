@@ -11,7 +11,14 @@ import type { CancelTimer, Clock } from "../../ports/clock.js";
 import type { Logger } from "../../ports/logger.js";
 import { BackupFileWriter } from "./file-blocks.js";
 import { NewFile } from "./new-file.js";
-import { type BackupSchedule, isRetryWanted, type LastBackup, noteResult, scheduleIn } from "./schedule.js";
+import {
+  type BackupSchedule,
+  isRetryWanted,
+  type LastBackup,
+  notePruneFailure,
+  noteResult,
+  scheduleIn,
+} from "./schedule.js";
 
 export interface ScheduledBackupsParts {
   readonly database: Pick<Database, "nowMs" | "status"> & {
@@ -73,8 +80,9 @@ export class ScheduledBackups {
     try {
       // First: this backup may need their room.
       await this.#removeParts(directory);
+      if (this.#isStopped) return;
       const last = { ...(await this.#write(directory)), node };
-      // A backup takes long: what is to be kept, and which is the last, may have changed since it began.
+      // A backup takes long: what is to be kept may have changed since it began.
       const current = await noteResult(database.backups.schedule, schedule, { last });
       if (current !== undefined) await this.#prune(current, last);
       logger.info("a backup is taken", last);
@@ -89,16 +97,13 @@ export class ScheduledBackups {
   }
 
   /** Never rejects: the backup `own` is whole, whatever becomes of the old ones. */
-  async #prune(current: BackupSchedule, own: LastBackup): Promise<void> {
+  async #prune({ directory, keep }: BackupSchedule, own: LastBackup): Promise<void> {
     const { database, logger } = this.#parts;
-    const { directory, keep, last = own } = current;
-    const pruneFailure = await removeOld(last.file, keep);
+    const pruneFailure = await removeOld(own.file, keep);
     if (pruneFailure === undefined) return;
     logger.warn("cannot remove old backups", { directory, error: pruneFailure });
-    if (last.file !== own.file) return;
-    await noteResult(database.backups.schedule, current, { last: { ...own, pruneFailure } }).catch(
-      () => undefined,
-    );
+    // Without a majority only the log has it, until the next backup.
+    await notePruneFailure(database.backups.schedule, own.file, pruneFailure).catch(() => undefined);
   }
 
   /** Never rejects: the write says what is wrong with the directory. */

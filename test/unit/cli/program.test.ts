@@ -31,6 +31,7 @@ test("wrong usage ends with status 2 and a suggestion, on stderr", () => {
     [["status", "too", "many"], /too many arguments/],
     [["start", "--resp-port", "x"], /--resp-port/],
     [["start", "--data", "--rebuild", "--resp-port", "x"], /option '--data <dir>' argument missing/],
+    [["start", "--data", "--help", "--resp-port", "x"], /option '--data <dir>' argument missing/],
     [[], /Usage: minikey/],
   ] as const) {
     const { status, stdout, stderr } = minikey(...args);
@@ -87,6 +88,10 @@ test("an empty variable counts as not set", (t) => {
     const { stderr } = spawnSync(process.execPath, [minikeyPath, command], options);
     assert.match(stderr, /data\b.*(?:a file of that name is in the way|not a directory)/, command);
   }
+  // Where 0.1.0 has made its cluster, that is read.
+  writeFileSync(join(cwd, "cluster.json"), "damaged");
+  const { stderr } = spawnSync(process.execPath, [minikeyPath, "cluster"], options);
+  assert.ok(stderr.includes(join(cwd, "cluster.json")), stderr);
 });
 
 test("every subcommand describes itself and its flags", () => {

@@ -8,6 +8,7 @@ import { systemClock } from "../../../../src/platform/clock.js";
 import { silentLogger } from "../../../../src/platform/logger.js";
 import {
   isRetryWanted,
+  notePruneFailure,
   noteResult,
   scheduleIn,
   setSchedule,
@@ -266,12 +267,36 @@ test("a result that comes late does not replace a newer one, but any replaces wh
   assert.deepEqual(scheduleIn(document), { ...HOURLY, ...at(1) });
 });
 
-test("a former leader that ends its backup late leaves no more files than are to be kept", async (t) => {
-  const { directory, schedule, wanted } = await scheduleWith(t, [2020, 2027]);
-  const last = { ...LAST, takenAtMs: Date.UTC(2027, 0, 1), file: join(directory, nameOf(2027)) };
+test("a former leader that ends its backup late does not prune by another's clock", async (t) => {
+  const { directory, schedule, wanted } = await scheduleWith(t, [2020, 2025, 2037, 2038]);
+  const last = { ...LAST, takenAtMs: Date.UTC(2038, 0, 1), file: join(directory, nameOf(2038)) };
   await runBackup(t, schedule, async () => await noteResult(schedule, wanted, { last }));
   assert.deepEqual(scheduleIn(schedule)?.last, last);
-  assert.deepEqual(readdirSync(directory).toSorted(), [2026, 2027].map(nameOf));
+  assert.deepEqual(readdirSync(directory).toSorted(), [2025, 2026, 2037, 2038].map(nameOf));
+});
+
+test("that old backups cannot be removed hides no later failure, and is not said of another backup", async () => {
+  const document = new MemoryDocument();
+  const failure = { atMs: 3_601_000, node: "n2", message: "the disk is full" };
+  await setSchedule(document, HOURLY);
+  await noteResult(document, HOURLY, { last: LAST });
+  await noteResult(document, { ...HOURLY, last: LAST }, { failure });
+  await notePruneFailure(document, LAST.file, "EACCES");
+  await notePruneFailure(document, "an earlier one", "EIO");
+  assert.deepEqual(scheduleIn(document), { ...HOURLY, last: { ...LAST, pruneFailure: "EACCES" }, failure });
+});
+
+test("a node that stops while it looks for unfinished backups begins none", async (t) => {
+  const { schedule } = await scheduleWith(t, []);
+  const take = t.mock.fn(async (): Promise<BackupReading> => assert.fail());
+  const clock = new HandClock();
+  const status = () => new MemoryDatabase({ clock }).status();
+  const database = { backups: { schedule, isKeeper: true, take }, nowMs: () => 0, status };
+  const runner = new ScheduledBackups({ database, clock, logger: silentLogger });
+  runner.start();
+  clock.advance(1_000);
+  await runner.stop();
+  assert.equal(take.mock.callCount(), 0);
 });
 
 test("an old backup that cannot be removed is named, keeps no other, and fails no backup", async (t) => {

@@ -41,13 +41,14 @@ for (const name of ["default", "sessions"]) {
     assert.ok(node !== undefined && keyspace !== undefined);
     for (let i = 0; i < 10; i += 1) await ask(cluster, only, ["SET", `k${i}`, "v"], { keyspace });
     assert.equal(await outcomeOf(cluster, "it has begun", node.splitKeyspace(name, 6)), undefined);
+    const counts = new Set<number>();
     for (let steps = 0; !node.clusterMap.keyspaces.every(isPublic); steps += 1) {
       assert.ok(steps < 10_000, "it never ends");
       await pass(cluster, 5);
       assert.deepEqual(Object.keys(await read(only, "raft_term")), ["default"]);
-      const count = (await read(only, "keys"))[name] ?? 0;
-      assert.ok(count <= 10, `${count} keys`);
+      counts.add((await read(only, "keys"))[name] ?? 0);
     }
+    assert.equal(Math.max(...counts), 10);
     assert.equal((await read(only, "keys"))[name], 10);
   });
 }
