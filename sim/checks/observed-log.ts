@@ -56,6 +56,7 @@ export function observedLog(
       observerOf(group).onDrop(node, group);
       log.dropGroup(group, onDurable);
     },
+    unlessFailed: (durable) => log.unlessFailed(durable),
     sizeBytes: () => log.sizeBytes(),
     neededBytes: () => log.neededBytes(),
     close: () => log.close(),

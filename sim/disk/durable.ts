@@ -141,6 +141,10 @@ export class SimLog implements WriteAheadLog {
     this.#queued.push({ kind: "drop", group, onDurable });
   }
 
+  unlessFailed(durable: Promise<void>): Promise<void> {
+    return durable;
+  }
+
   sizeBytes(): number {
     return 0;
   }

@@ -6,7 +6,6 @@ import type { Args, CommandSpec } from "../commands/types.js";
 import { MinikeyError } from "../core/errors.js";
 import { pause } from "../core/pause.js";
 import { StepQueue } from "../core/step-queue.js";
-import { within } from "../core/within.js";
 import type { RequestContext } from "../node/protocol/database.js";
 import { inOrderOf } from "../node/protocol/same-order.js";
 import { silentLogger } from "../platform/logger.js";
@@ -36,8 +35,6 @@ export interface EmbeddedSettings {
 
 const REQUEST_TIMEOUT_MS = 10_000;
 const READY_POLL_MS = 5;
-/** For the stop behind a start that has failed: it waits for that start, which may never end. */
-const FAILED_STOP_MS = 3_000;
 
 /** Resolves once the node answers. Rejects as `openNode` does. */
 export async function openEmbeddedNode(settings: EmbeddedSettings): Promise<OpenNode> {
@@ -65,20 +62,19 @@ export async function openEmbeddedNode(settings: EmbeddedSettings): Promise<Open
   try {
     await untilReady(opened, () => failure);
   } catch (error) {
-    await within(opened.clock, FAILED_STOP_MS, opened.stop());
+    // It frees the directory in any case, and the first failure is the one to tell.
+    await opened.stop().catch(() => undefined);
     throw error;
   }
   isStarted = true;
   return opened;
 }
 
-/** A start may wait for ever for a disk that has failed. */
+/** A node whose disk has failed is never ready. */
 async function untilReady({ node, clock, start }: OpenNode, failure: () => unknown): Promise<void> {
-  const started = start().then(() => true);
+  await start();
   for (;;) {
-    const hasStarted = await within(clock, READY_POLL_MS, started);
     if (failure() !== undefined) throw failure();
-    if (hasStarted !== true) continue;
     if (node.status().ready) return;
     await pause(clock, READY_POLL_MS);
   }

@@ -190,10 +190,11 @@ export class GroupManager {
   async #forget(id: GroupId): Promise<void> {
     const { log } = this.#groups;
     this.#recovered.delete(id);
-    await new Promise<void>((resolve) => {
+    const dropped = new Promise<void>((resolve) => {
       log.dropGroup(id, resolve);
       log.flush();
     });
+    await log.unlessFailed(dropped);
   }
 
   /** A group is opened once: its entries, which may be many, are its own from then on. */

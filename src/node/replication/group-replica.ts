@@ -273,11 +273,15 @@ export class GroupReplica {
     });
   }
 
-  /** Resolves once the log says what is known here to be committed: of the metadata group, a restart applies that first. */
+  /**
+   * Resolves once the log says what is known here to be committed: of the metadata group, a restart applies that first.
+   * Rejects when the log has failed.
+   */
   async recordCommitted(): Promise<void> {
-    await new Promise<void>((resolve) => {
+    const recorded = new Promise<void>((resolve) => {
       this.whenCommitIsRecorded(resolve);
     });
+    await this.#host.log.unlessFailed(recorded);
   }
 
   /** The same with a call. */

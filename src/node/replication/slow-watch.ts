@@ -69,7 +69,6 @@ export class SlowWatch {
       this.#diskMs = clock.monotonicMs() - nowMs;
       this.#askedMs = undefined;
     };
-    // It never comes when the disk fails, which ends the node.
     meta.recordCommitted().then(onWritten, (error: unknown) => {
       logger.warn("cannot tell how long the disk takes", { error: String(error) });
     });

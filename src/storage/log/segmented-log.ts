@@ -95,6 +95,7 @@ export class SegmentedLog implements WriteAheadLog {
   #firstNeeded = 0;
   #started = false;
   #failure: MinikeyError | undefined;
+  readonly #failureWaiters = new Set<(failure: MinikeyError) => void>();
   #closing = false;
   /** The last unit on disk holds records, so that damage to it could not be told from a torn write. */
   #unsealed = false;
@@ -178,6 +179,14 @@ export class SegmentedLog implements WriteAheadLog {
     this.#ledger.drop(group);
     this.#filling.unit.addDropped(group);
     this.#filling.callbacks.push(onDurable);
+  }
+
+  unlessFailed(durable: Promise<void>): Promise<void> {
+    return new Promise((resolve, reject) => {
+      if (this.#failure === undefined) this.#failureWaiters.add(reject);
+      else reject(this.#failure);
+      durable.finally(() => this.#failureWaiters.delete(reject)).then(resolve, reject);
+    });
   }
 
   sizeBytes(): number {
@@ -413,6 +422,7 @@ export class SegmentedLog implements WriteAheadLog {
     if (this.#failure !== undefined) return;
     this.#failure = diskFailed("write", this.#directory, error);
     this.#stopIdleTimer();
+    for (const reject of this.#failureWaiters) reject(this.#failure);
     // Before that, `start` rejects.
     if (this.#started) this.#options.onFailure(this.#failure);
   }

@@ -84,6 +84,8 @@ export interface WriteAheadLog {
    * for a log that starts after a state that is gone cannot be gone on with.
    */
   dropGroup(group: GroupId, onDurable: () => void): void;
+  /** For a promise that an `onDurable` resolves: settles as it does, or rejects with the log's failure, after which none runs. */
+  unlessFailed(durable: Promise<void>): Promise<void>;
   /** Bytes a restart would have to read. */
   sizeBytes(): number;
   /** Without the segments that no group needs: those are removed only some time after `compact`. */

@@ -2,15 +2,15 @@
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { MinikeyError } from "../../../src/core/errors.js";
 import { GroupManager } from "../../../src/node/cluster/group-manager.js";
 import { Checkpoints } from "../../../src/node/replication/checkpoints.js";
-import { lockDirectory } from "../../../src/platform/directory-lock.js";
+import { GroupReplica } from "../../../src/node/replication/group-replica.js";
+import { openDisk } from "../../../src/platform/disk.js";
 import { silentLogger } from "../../../src/platform/logger.js";
+import type { DiskFile } from "../../../src/ports/disk.js";
 import { type EmbeddedSettings, openEmbeddedNode } from "../../../src/server/embedded.js";
 import { SegmentedLog } from "../../../src/storage/log/segmented-log.js";
 import { makeTempDir } from "../../support/temp-dir.js";
-import { waitFor } from "../../support/wait.js";
 
 function settingsFor(t: TestContext): EmbeddedSettings {
   const shape = { partitions: 1, valueBytesMax: 1024 };
@@ -24,22 +24,43 @@ test("a failure during the start is told by the rejection alone", async (t) => {
   assert.equal(onFatal.mock.callCount(), 0);
 });
 
-test("a start that waits for a disk that has failed rejects", async (t) => {
-  const settings = settingsFor(t);
-  await (await openEmbeddedNode(settings)).stop();
-  const logs = t.mock.method(SegmentedLog, "start").mock;
-  let giveUp = (_error: Error): void => undefined;
-  t.mock.method(GroupManager.prototype, "openMeta", () => {
-    logs.calls[0].arguments[0].options.onFailure(new MinikeyError("DISK_FAILED", "broken"));
-    return new Promise((_resolve, reject) => {
-      giveUp = reject;
-    });
+/** The next start finds replicas to delete, and waits for the log to do so. */
+async function leaveDroppedKeyspace(t: TestContext, settings: EmbeddedSettings): Promise<void> {
+  const { node, stop } = await openEmbeddedNode(settings);
+  await node.createKeyspace({ name: "dropped", consistency: "strong", storage: "disk" });
+  const { mock } = t.mock.method(GroupManager.prototype, "follow", () => Promise.resolve());
+  await node.dropKeyspace("dropped");
+  await stop();
+  mock.restore();
+}
+
+/** Writes to any file fail while `isBroken` says so. */
+async function failWrites(t: TestContext, isBroken: () => boolean) {
+  const file = await (await openDisk(makeTempDir(t))).open("sample", { create: true });
+  await file.close();
+  const files = Object.getPrototypeOf(file) as DiskFile;
+  const write = Reflect.get(files, "write");
+  return t.mock.method(files, "write", function (this: DiskFile, ...args: Parameters<DiskFile["write"]>) {
+    return isBroken() ? Promise.reject(new Error("broken")) : write.apply(this, args);
+  }).mock;
+}
+
+const WAITS_FOR_LOG = [
+  ["records what is committed", (t: TestContext) => t.mock.method(GroupReplica.prototype, "recordCommitted")],
+  ["forgets a group", (t: TestContext) => t.mock.method(SegmentedLog.prototype, "dropGroup")],
+] as const;
+
+for (const [step, watch] of WAITS_FOR_LOG) {
+  test(`a start whose disk fails while the log ${step} rejects, and frees the directory`, async (t) => {
+    const settings = settingsFor(t);
+    await leaveDroppedKeyspace(t, settings);
+    const { mock } = watch(t);
+    const writes = await failWrites(t, () => mock.callCount() > 0);
+    await assert.rejects(openEmbeddedNode(settings), { code: "DISK_FAILED" });
+    writes.restore();
+    await (await openEmbeddedNode(settings)).stop();
   });
-  await assert.rejects(openEmbeddedNode(settings), { code: "DISK_FAILED" });
-  giveUp(new Error("the test is over"));
-  const lock = await waitFor("it is free", () => lockDirectory(settings.dataDir).catch(() => undefined));
-  await lock.release();
-});
+}
 
 test("a stop that fails closes the storage and frees the directory", async (t) => {
   const settings = settingsFor(t);
