@@ -32,8 +32,12 @@ export class DirectListening implements Subscriber {
     };
   }
 
+  /** Listeners are called when the node has returned: what they publish must not overtake this message, nor nest in it. */
   onMessage({ channel, bytes, start, end }: PublishedMessage): boolean {
-    deliver(this.#listeners.get(channel), Buffer.from(bytes.subarray(start, end)));
+    const listeners = this.#listeners.get(channel) ?? new Set();
+    const present = [...listeners];
+    const message = Buffer.from(bytes.subarray(start, end));
+    queueMicrotask(() => deliver(listeners, message, present));
     return true;
   }
 

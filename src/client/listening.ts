@@ -79,7 +79,8 @@ export class Listening {
   /** `message`, the channel and what was published. */
   onMessage([, channel, bytes]: readonly WireReply[]): void {
     if (!Buffer.isBuffer(channel) || !Buffer.isBuffer(bytes)) return;
-    deliver(this.#topics.get(channel.toString())?.listeners, bytes);
+    const topic = this.#topics.get(channel.toString());
+    if (topic !== undefined) deliver(topic.listeners, bytes);
   }
 
   onConnectionLost(): void {

@@ -69,10 +69,8 @@ export interface WireRequest {
 /** Gets what was published: bytes that may be a view into a larger buffer. */
 export type OnMessage = (bytes: Buffer) => void;
 
-/** Hands a message to those who listen as it comes: not to one that a listener adds meanwhile, nor to one that it ends. */
-export function deliver(listeners: ReadonlySet<OnMessage> | undefined, bytes: Buffer): void {
-  if (listeners === undefined) return;
-  const present = [...listeners];
+/** Hands a message to those who were `present` as it came: not to a listener that is added meanwhile, nor to one that is ended. */
+export function deliver(listeners: ReadonlySet<OnMessage>, bytes: Buffer, present = [...listeners]): void {
   for (const listener of present) if (listeners.has(listener)) listener(bytes);
 }
 

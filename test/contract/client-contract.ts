@@ -108,6 +108,19 @@ export function testClient(name: string, open: (t: TestContext) => Promise<Clien
     assert.deepEqual(heard, ["second"]);
   });
 
+  testIt("what a listener publishes comes after the message that it has heard", async (client) => {
+    const heard: string[] = [];
+    let answering: Promise<unknown> | undefined;
+    await client.subscribe("asking", (text) => {
+      if (text === "question") answering = client.publish("asking", "answer");
+    });
+    await client.subscribe("asking", (text) => heard.push(text));
+    await client.publish("asking", "question");
+    await waitFor("both are heard", () => heard.length === 2);
+    await answering;
+    assert.deepEqual(heard, ["question", "answer"]);
+  });
+
   testIt("a command of Redis that is left out on purpose is refused with the reason", async (client) => {
     await assert.rejects(client.command("SORT", "list"), {
       code: "UNSUPPORTED",
