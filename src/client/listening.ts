@@ -25,6 +25,8 @@ interface Topic {
   confirmed: Promise<unknown>;
   /** Being asked for: what is lost on the way is sent again by itself. */
   isUnderWay: boolean;
+  /** One timer at most, however many connections are refused meanwhile. */
+  cancelRetry?: CancelTimer;
 }
 
 export class Listening {
@@ -55,23 +57,23 @@ export class Listening {
     const listener: OnMessage = (bytes) => onMessage(bytes);
     topic.listeners.add(listener);
     this.#cancelPing ??= this.#clock.every(PING_MS, () => this.#ping());
-    const { listeners, confirmed } = topic;
     try {
-      await confirmed;
+      await topic.confirmed;
     } catch (error) {
-      this.#remove(channel, listeners, listener);
+      this.#remove(channel, topic, listener);
       throw error;
     }
     return async () => {
-      if (this.#remove(channel, listeners, listener) && !this.#isClosed)
+      if (this.#remove(channel, topic, listener) && !this.#isClosed)
         await this.#ask(["UNSUBSCRIBE", channel]);
     };
   }
 
   /** Returns whether nobody listens to the channel any more. */
-  #remove(channel: string, listeners: Set<OnMessage>, listener: OnMessage): boolean {
-    if (!listeners.delete(listener) || listeners.size > 0) return false;
-    if (this.#topics.get(channel)?.listeners === listeners) this.#topics.delete(channel);
+  #remove(channel: string, topic: Topic, listener: OnMessage): boolean {
+    if (!topic.listeners.delete(listener) || topic.listeners.size > 0) return false;
+    if (this.#topics.get(channel) === topic) this.#topics.delete(channel);
+    topic.cancelRetry?.();
     if (this.#topics.size === 0) this.#stopPinging();
     return true;
   }
@@ -90,7 +92,9 @@ export class Listening {
   #renew(channel: string, topic: Topic): void {
     if (topic.isUnderWay || this.#topics.get(channel) !== topic) return;
     this.#subscribe(channel, topic, TIMEOUT_MS).catch(() => {
-      this.#clock.after(RETRY_MS, () => this.#renew(channel, topic));
+      topic.cancelRetry?.();
+      if (this.#topics.get(channel) !== topic) return;
+      topic.cancelRetry = this.#clock.after(RETRY_MS, () => this.#renew(channel, topic));
     });
   }
 
@@ -126,6 +130,7 @@ export class Listening {
 
   close(): void {
     this.#isClosed = true;
+    for (const topic of this.#topics.values()) topic.cancelRetry?.();
     this.#topics.clear();
     this.#stopPinging();
   }

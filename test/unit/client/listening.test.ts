@@ -1,6 +1,11 @@
 import assert from "node:assert/strict";
 import { afterEach, test } from "node:test";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { connect } from "../../../src/client/connect.js";
+import { Listening } from "../../../src/client/listening.js";
+import type { WireReply } from "../../../src/client/wire.js";
+import { MinikeyError } from "../../../src/core/errors.js";
+import { HandClock } from "../../support/hand-clock.js";
 import { startMemoryServer } from "../../support/memory-server.js";
 import { waitFor } from "../../support/wait.js";
 import { refusedAddress, ScriptedNode, SILENCE } from "./scripted-node.js";
@@ -62,4 +67,18 @@ test("a channel that is confirmed as its connection ends is asked for again", as
   cleanups.push(() => client.close());
   await Promise.all([client.get("k"), client.subscribe("a", () => undefined)]);
   await waitFor("another node is asked", () => server.database.pubsub.subscriberCount("channel", "a") === 1);
+});
+
+test("however many connections are refused, a channel waits for one retry, and for none after close", async () => {
+  const clock = new HandClock();
+  let reply: WireReply = [];
+  const listening = new Listening((request) => request.onReply(reply), clock);
+  await listening.listen("a", () => undefined);
+  const timersBefore = clock.pendingTimers;
+  reply = new MinikeyError("WRONG_PASSWORD", "it has changed");
+  for (let i = 0; i < 5; i += 1) listening.onConnectionLost();
+  await nextTurn();
+  assert.equal(clock.pendingTimers, timersBefore + 1);
+  listening.close();
+  assert.equal(clock.pendingTimers, 0);
 });
