@@ -325,7 +325,8 @@ export class NodeConnection {
       parser.push(chunk);
     } catch (error) {
       if (!(error instanceof MinikeyError)) throw error;
-      this.#close(error, true);
+      // Before that, the address may belong to another program by now: the next one is tried.
+      this.#close(error, this.#state === "ready");
       return;
     }
     this.#noteReplyBytes(chunk.length);
