@@ -18,6 +18,7 @@ import type { Outgoing } from "./outgoing.js";
 import { ReplyParser } from "./reply-parser.js";
 import { RequestWriter } from "./request-writer.js";
 import { StallWatch } from "./stall-watch.js";
+import { BLOCKED_MS } from "./sweep-timer.js";
 import { type KeyspaceEntry, toKeyspaces } from "./values.js";
 import type { Argument, WireReply, WireRequest } from "./wire.js";
 import type { ClientWorld, Link } from "./world.js";
@@ -83,7 +84,7 @@ export class NodeConnection {
   readonly #stallWatch: StallWatch;
   readonly #writer = new RequestWriter();
   readonly #inFlight = new Queue<InFlight>();
-  readonly #cancelHandshake: CancelTimer;
+  #cancelHandshake: CancelTimer;
   #state: "connecting" | "ready" | "closed" = "connecting";
   #isWritable = true;
   #inFlightMax: number;
@@ -124,9 +125,7 @@ export class NodeConnection {
       onLost: (why, isUntrusted = false) =>
         this.#close(this.#lost(why, isUntrusted ? "UNTRUSTED_CERTIFICATE" : "CONNECTION_LOST")),
     });
-    this.#cancelHandshake = world.clock.after(setup.connectTimeoutMs, () => {
-      this.destroy(this.#lost(`${MISSING[this.#waitsFor]} within ${setup.connectTimeoutMs} ms`));
-    });
+    this.#cancelHandshake = this.#limitHandshake();
   }
 
   get isReady(): boolean {
@@ -208,6 +207,17 @@ export class NodeConnection {
     if (this.#inFlight.length === 0) this.#lastProgressMs = this.#clock.monotonicMs();
     this.#inFlight.push(item);
     this.#writer.write(args, prefix);
+  }
+
+  /** A program that was blocked has not let the node answer: the time begins again, once. */
+  #limitHandshake(isRepeat = false): CancelTimer {
+    const { connectTimeoutMs } = this.#setup;
+    const beganMs = this.#clock.monotonicMs();
+    return this.#clock.after(connectTimeoutMs, () => {
+      const wasBlocked = this.#clock.monotonicMs() - beganMs - connectTimeoutMs > BLOCKED_MS;
+      if (wasBlocked && !isRepeat) this.#cancelHandshake = this.#limitHandshake(true);
+      else this.destroy(this.#lost(`${MISSING[this.#waitsFor]} within ${connectTimeoutMs} ms`));
+    });
   }
 
   #onConnected(): void {

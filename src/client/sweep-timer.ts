@@ -6,8 +6,8 @@ import type { CancelTimer } from "../ports/clock.js";
 import type { ClientWorld } from "./world.js";
 
 const EVERY_MS = 25;
-/** Since the last time: the event loop has stood still. */
-const BLOCKED_MS = 250;
+/** A timer that takes so long, or is so late: the event loop has stood still. */
+export const BLOCKED_MS = 250;
 
 export class SweepTimer {
   readonly #clock: ClientWorld["clock"];

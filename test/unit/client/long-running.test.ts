@@ -1,7 +1,9 @@
 /** What a program meets that keeps its client: an address that changes hands, its own long turns, a burst of writes. */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { connect } from "../../../src/client/connect.js";
+import { connect, openChannel } from "../../../src/client/connect.js";
+import { systemWorld } from "../../../src/client/world.js";
+import { HandClock } from "../../support/hand-clock.js";
 
 async function startNode(t: TestContext): Promise<ScriptedNode> {
   const node = await ScriptedNode.start(() => "+OK\r\n");
@@ -16,4 +18,17 @@ test("an address where another program answers is passed over, and is an error w
   t.after(() => Promise.all([both.close(), alone.close()]));
   assert.equal(await both.command("SET", "k", "v"), "OK");
   await assert.rejects(alone.command("SET", "k", "v"), { code: "PROTOCOL" });
+});
+
+test("the time in which the program was blocked does not count against a node's greeting", async (t) => {
+  const node = await startNode(t);
+  const clock = new HandClock();
+  const channel = openChannel(node.address, { connectTimeoutMs: 2_000 }, { ...systemWorld(), clock });
+  t.after(() => channel.close());
+  const ready = channel.ready();
+  const lateMs = clock.monotonicMs() + 3_000;
+  t.mock.method(clock, "monotonicMs", () => lateMs);
+  clock.advance(2_000);
+  await ready;
+  assert.equal(node.connections, 1);
 });
