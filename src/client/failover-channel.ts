@@ -377,6 +377,7 @@ export class FailoverChannel implements Channel {
   }
 
   #onRoom(): void {
+    this.#sessions.dropAnswered();
     const connection = this.#connection;
     if (this.#isRetiring && connection?.inFlightCount === 0) {
       connection.destroy(new MinikeyError("NOT_READY", `${formatAddress(connection.address)} is not ready`));

@@ -35,12 +35,13 @@ export class Session {
 
   /** Whether the next write may be numbered now. */
   get isOpen(): boolean {
-    let oldest = this.#unanswered.peek();
-    while (oldest?.isAnswered === true) {
-      this.#unanswered.shift();
-      oldest = this.#unanswered.peek();
-    }
+    this.dropAnswered();
+    const oldest = this.#unanswered.peek();
     return oldest === undefined || this.#lastSequence + 1 - oldest.sequence < SESSION_WINDOW;
+  }
+
+  dropAnswered(): void {
+    while (this.#unanswered.peek()?.isAnswered === true) this.#unanswered.shift();
   }
 
   /** Gives a write its number, which it keeps over all retries. */
@@ -68,6 +69,11 @@ export class Sessions {
     const session = this.#findOpen();
     session?.assign(outgoing);
     return session !== undefined;
+  }
+
+  /** A write holds its value, and a session that was opened for a burst may never number another. */
+  dropAnswered(): void {
+    for (const session of this.#sessions) session.dropAnswered();
   }
 
   /** Some partition may have forgotten the session, as all that were opened up to `second`. */

@@ -1,7 +1,11 @@
 /** What a program meets that keeps its client: an address that changes hands, its own long turns, a burst of writes. */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 import { connect, openChannel } from "../../../src/client/connect.js";
+import { requestOf } from "../../../src/client/request.js";
 import { systemWorld } from "../../../src/client/world.js";
 import { HandClock } from "../../support/hand-clock.js";
 
@@ -31,4 +35,21 @@ test("the time in which the program was blocked does not count against a node's 
   clock.advance(2_000);
   await ready;
   assert.equal(node.connections, 1);
+});
+
+test("a client keeps nothing of the writes that are answered", async (t) => {
+  setFlagsFromString("--expose-gc");
+  const collectGarbage = runInNewContext("gc") as () => void;
+  const channel = openChannel((await startNode(t)).address);
+  t.after(() => channel.close());
+  const written = await Promise.all(
+    Array.from({ length: 300 }, async () => {
+      const args = ["SET", "k", "v"];
+      await requestOf(channel, args);
+      return new WeakRef(args);
+    }),
+  );
+  await nextTurn();
+  collectGarbage();
+  assert.equal(written.filter((args) => args.deref() !== undefined).length, 0);
 });
