@@ -448,6 +448,7 @@ export class FailoverChannel implements Channel {
   #failAll(waiting: readonly Outgoing[], reason: MinikeyError): void {
     this.#rejectReadyWaiters(reason);
     for (const outgoing of waiting) {
+      outgoing.lastError = reason;
       if (outgoing.wasSent) outgoing.fail(reason.message);
       else outgoing.answer(reason);
     }

@@ -8,6 +8,7 @@ import { connect, openChannel } from "../../../src/client/connect.js";
 import { requestOf } from "../../../src/client/request.js";
 import { systemWorld } from "../../../src/client/world.js";
 import { HandClock } from "../../support/hand-clock.js";
+import { HANG_UP, ScriptedNode } from "./scripted-node.js";
 
 async function startNode(t: TestContext): Promise<ScriptedNode> {
   const node = await ScriptedNode.start(() => "+OK\r\n");
@@ -52,4 +53,14 @@ test("a client keeps nothing of the writes that are answered", async (t) => {
   await nextTurn();
   collectGarbage();
   assert.equal(written.filter((args) => args.deref() !== undefined).length, 0);
+});
+
+test("a read whose next connection is refused its login says so", async (t) => {
+  const node = await ScriptedNode.start(() => {
+    node.greetings = node.greetings.map(([name]) => [name, "-WRONGPASS it has changed\r\n"]);
+    return HANG_UP;
+  });
+  const client = connect(node.address);
+  t.after(() => Promise.all([client.close(), node.stop()]));
+  await assert.rejects(client.getBuffer("k"), { code: "WRONG_PASSWORD" });
 });
