@@ -397,7 +397,8 @@ export class FailoverChannel implements Channel {
     if (unanswered.length > 0) {
       this.#firstInFlightMax = Math.max(1, Math.floor(unanswered.length / FEWER_AFTER_LOSS));
     }
-    const again = this.#refused.splice(0);
+    // One whose time is over is no reason for a new connection, which a closed client would never end.
+    const again = this.#refused.splice(0).filter(({ isAnswered }) => !isAnswered);
     for (const outgoing of unanswered) {
       outgoing.lastError = reason;
       outgoing.isUncertain ||= outgoing.wasSent;

@@ -8,6 +8,7 @@ import { connect, openChannel } from "../../../src/client/connect.js";
 import { requestOf } from "../../../src/client/request.js";
 import { systemWorld } from "../../../src/client/world.js";
 import { HandClock } from "../../support/hand-clock.js";
+import { waitFor } from "../../support/wait.js";
 import { HANG_UP, ScriptedNode } from "./scripted-node.js";
 
 async function startNode(t: TestContext): Promise<ScriptedNode> {
@@ -63,4 +64,21 @@ test("a read whose next connection is refused its login says so", async (t) => {
   const client = connect(node.address);
   t.after(() => Promise.all([client.close(), node.stop()]));
   await assert.rejects(client.getBuffer("k"), { code: "WRONG_PASSWORD" });
+});
+
+test("a client that is closed makes no connection for a call whose time is over", async (t) => {
+  const node = await ScriptedNode.start((command) => (command === "GET k" ? "-STOPPING it stops\r\n" : ""));
+  t.after(() => node.stop());
+  const world = { ...systemWorld(), clock: new HandClock() };
+  const connects = t.mock.method(world, "connect").mock;
+  const channel = openChannel([node.address, node.address], {}, world);
+  await channel.ready();
+  const refusals = t.mock.method(connects.calls[0].arguments[1], "onData").mock;
+  const read = requestOf(channel, ["GET", "k"], { timeoutMs: 100 });
+  const write = requestOf(channel, ["MSET", "a", 1, "b", 2]);
+  await waitFor("the read is refused", () => refusals.callCount() > 0);
+  world.clock.advance(200);
+  node.dropConnections();
+  await Promise.allSettled([read, write, channel.close()]);
+  assert.equal(connects.callCount(), 1);
 });
