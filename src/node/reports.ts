@@ -4,7 +4,7 @@
  */
 
 import { type GroupId, memberNumberOf, type NodeId, type ReplicaId } from "../core/ids.js";
-import type { Clock } from "../ports/clock.js";
+import type { CancelTimer, Clock } from "../ports/clock.js";
 import type { Logger } from "../ports/logger.js";
 import type { StorageEngine } from "../ports/storage-engine.js";
 import type { Transport } from "../ports/transport.js";
@@ -59,7 +59,8 @@ export class Reports {
   readonly #upSinceMs = new Map<NodeId, number>();
   #reportedMs = Number.NEGATIVE_INFINITY;
   #balancedMs = Number.NEGATIVE_INFINITY;
-  #isDue = false;
+  /** Of the report that is due soon. */
+  #cancelReport: CancelTimer | undefined;
   #isStopped = false;
   #isLeaving = false;
 
@@ -95,6 +96,7 @@ export class Reports {
   /** Nothing is told any more, and no leader is moved. */
   stop(): void {
     this.#isStopped = true;
+    this.#cancelReport?.();
   }
 
   onUp(peer: NodeId): void {
@@ -114,11 +116,10 @@ export class Reports {
   }
 
   reportSoon(): void {
-    if (this.#isDue) return;
-    this.#isDue = true;
-    this.#parts.clock.after(REPORT_SOON_MS, () => {
-      this.#isDue = false;
-      if (!this.#isStopped) this.#report();
+    if (this.#isStopped) return;
+    this.#cancelReport ??= this.#parts.clock.after(REPORT_SOON_MS, () => {
+      this.#cancelReport = undefined;
+      this.#report();
     });
   }
 
