@@ -154,7 +154,6 @@ function link(replica: Replica, all: readonly Replica[]): EventualLinks {
   const wanted = all.map(({ self }) => self);
   const membership = new Membership({ wanted, coming: [], leaving: [], retired: [] });
   const links: EventualLinks = new EventualLinks({
-    outdated: { onClaim: () => undefined },
     isRebalanceFast: () => false,
     clock,
     background: new BackgroundWork(clock),

@@ -59,8 +59,6 @@ export class Accounts {
   /** The program that the node runs in: it could read the data directory as well, and may do everything. */
   readonly program: Principal;
   #areKnown = false;
-  /** Those that the latest `follow` has made. */
-  readonly #changed = new Set<Account>();
 
   constructor(catalog: CommandCatalog, keyspaces: KeyspaceLookup) {
     this.#catalog = catalog;
@@ -81,7 +79,6 @@ export class Accounts {
   /** Takes over the users. Returns the names of those whose rules this version cannot read: they have no rights here. */
   follow({ users }: UsersDocument, areKnown: boolean): readonly string[] {
     const unreadable: string[] = [];
-    this.#changed.clear();
     const gone = new Set(this.#logins.keys());
     for (const stored of users) {
       gone.delete(stored.name);
@@ -101,7 +98,6 @@ export class Accounts {
     const before = login?.account;
     if (before !== undefined && isSame(before.stored, stored)) return;
     const account = this.#read(stored, unreadable);
-    this.#changed.add(account);
     if (login !== undefined && before?.stored.id === stored.id) login.account = account;
     else {
       this.#remove(stored.name);
@@ -176,11 +172,11 @@ export class Accounts {
     return account?.isUnlimited === true && account.hasAllChannels;
   }
 
-  /** Whether a client may go on listening after the latest `follow`. Its topics count only if its user has changed. */
+  /** Whether a client may go on listening. */
   mayListen(principal: Principal | undefined, topics: Iterable<ChannelUse>): boolean {
     const account = accountOf(principal ?? this.#anonymous);
     if (account === undefined) return false;
-    if (account.hasAllChannels || !this.#changed.has(account)) return true;
+    if (account.hasAllChannels) return true;
     const selectors = [account.user.root, ...account.user.selectors];
     for (const topic of topics) {
       if (!selectors.some((selector) => selector.allowsChannel(topic))) return false;

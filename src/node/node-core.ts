@@ -21,7 +21,6 @@ import { hasLostDisks } from "./cluster/map/members.js";
 import { isRebalanceFast } from "./cluster/map/rebalance-pace.js";
 import { MapReconciler } from "./cluster/map-reconciler.js";
 import { MemoryLimit } from "./cluster/memory-limit.js";
-import { OutdatedData } from "./cluster/outdated-data.js";
 import { PeerRegistry } from "./cluster/peer-registry.js";
 import { Router } from "./cluster/router.js";
 import { EventualNode } from "./eventual/eventual-node.js";
@@ -55,7 +54,6 @@ export class NodeCore {
   readonly publisher: EventPublisher;
   readonly bootstrap: Bootstrap;
   readonly peers: PeerRegistry;
-  readonly outdated: OutdatedData;
   readonly view: ClusterView;
   readonly memoryLimit: MemoryLimit;
   readonly versions: LogVersions;
@@ -83,7 +81,6 @@ export class NodeCore {
     this.publisher = new EventPublisher(this.pubsub, this.router);
     this.bootstrap = this.#makeBootstrap(identity);
     this.peers = new PeerRegistry({ clock, logger, identity: this.identity, onFatal: parts.onFatal });
-    this.outdated = new OutdatedData({ ...parts, identity: this.identity });
     this.view = new ClusterView(clock, options);
     this.memoryLimit = new MemoryLimit({ ...options, ...parts, self, view: this.view });
     this.versions = new LogVersions({ self, clock, transport, map, founders: () => foundersIn(map()) });
@@ -178,7 +175,6 @@ export class NodeCore {
       bulkRoundBytes,
       background: this.background,
       congestion: this.congestion,
-      outdated: this.outdated,
       notifications: this.publisher,
       time: this.time,
       map: this.map,

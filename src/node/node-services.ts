@@ -10,6 +10,7 @@ import { MemberKeys } from "./cluster/member-keys.js";
 import { Membership } from "./cluster/membership.js";
 import { MetadataDocument } from "./cluster/metadata-document.js";
 import { ReplicaMoves } from "./cluster/moves/replica-moves.js";
+import { OutdatedData } from "./cluster/outdated-data.js";
 import { Latches } from "./latches/latches.js";
 import { LoadedScripts } from "./loaded-scripts.js";
 import type { NodeContext } from "./node-core.js";
@@ -158,6 +159,7 @@ export function peerMessagesFor(
     abandoned,
     loadedScripts,
     isStopped,
+    outdated: new OutdatedData(context),
     readmission: new Readmission(reconciler, view, transport, logger),
   });
 }

@@ -150,7 +150,7 @@ export class PeerMessages implements TransportEvents {
     else if (!this.#mustDrop(message)) {
       if (message.type === "read-index") groups.reserve.onAsked(from);
       else groups.reserve.onMessage(group, message);
-      if (message.type === "heartbeat") outdated.onClaim(from, id, message.commit, group.core.lastIndex);
+      if (message.type === "heartbeat") outdated.onHeartbeat(from, id, message.commit, group.core.lastIndex);
       group.step(message);
     }
   }

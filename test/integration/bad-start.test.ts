@@ -269,52 +269,66 @@ for (const lost of [["wal"], ["wal", "disk", "memory"]]) {
   });
 }
 
-for (const consistency of ["strong", "eventual"]) {
-  test(`an older copy of a data directory ends its node, stays refused, and is rebuilt: ${consistency}`, async (t) => {
-    await inCluster(async (cluster: Cluster) => {
-      const { dataDir } = cluster.node("n3");
-      const copy = makeTempDir(t);
-      const keys = Array.from({ length: 40 }, (_, i) => `key${i}`);
-      const connectTo = async (node: string) => {
-        const client = await cluster.resp(node);
-        assert.equal(await client.call("SELECT", "1"), "OK");
-        return client;
-      };
-      await (await cluster.resp("n3")).call("KEYSPACE", "CREATE", "kept", "CONSISTENCY", consistency);
-      await (await connectTo("n3")).call("SET", "before", "1");
-      // As a snapshot of its machine. A restart would add to every log, and not only that of the keyspace would show the gap.
-      cluster.pause("n3");
-      cpSync(dataDir, copy, { recursive: true });
-      cluster.resume("n3");
-      const client = await connectTo("n3");
-      await client.call("CONSISTENCY", "WRITE", "all");
-      for (const key of keys) assert.equal(await client.call("SET", key, "new"), "OK");
-      await cluster.kill("n3");
-      rmSync(dataDir, { recursive: true });
-      cpSync(copy, dataDir, { recursive: true });
+test("an older copy of a data directory ends its node, stays refused while no leader could tell, and is rebuilt", async (t) => {
+  await inCluster(async (cluster: Cluster) => {
+    const { dataDir } = cluster.node("n3");
+    const copy = makeTempDir(t);
+    const keys = Array.from({ length: 40 }, (_, i) => `key${i}`);
+    await cluster.kill("n3");
+    cpSync(dataDir, copy, { recursive: true });
+    cluster.startNode("n3");
+    await cluster.waitReady(["n3"]);
+    const client = await cluster.resp("n1");
+    await client.call("CONSISTENCY", "WRITE", "all");
+    for (const key of keys) assert.equal(await client.call("SET", key, "new"), "OK");
+    await cluster.kill("n3");
+    rmSync(dataDir, { recursive: true });
+    cpSync(copy, dataDir, { recursive: true });
 
-      const isRefused = async (evidence: string): Promise<void> => {
-        cluster.startNode("n3");
-        const said = new RegExp(
-          `lacks writes that it has acknowledged \\(${evidence}.*older copy.*--rebuild`,
-        );
-        await waitFor("n3 ends", () => said.test(cluster.node("n3").lifeLog));
-        assert.equal((await cluster.node("n3").exited).code, 1);
-      };
-      await isRefused("n[12] knows of");
-      await cluster.kill("n1");
-      await isRefused("the file 'outdated'");
+    const isRefused = async (evidence: string): Promise<void> => {
+      cluster.startNode("n3");
+      const said = new RegExp(`lacks writes that it has acknowledged \\(${evidence}.*older copy.*--rebuild`);
+      await waitFor("n3 ends", () => said.test(cluster.node("n3").lifeLog));
+      assert.equal((await cluster.node("n3").exited).code, 1);
+    };
+    await isRefused("n[12] knows of entry");
+    await cluster.kill("n1");
+    await isRefused("the file 'outdated'");
 
-      cluster.startNode("n1");
-      cluster.startNode("n3", ["--rebuild"]);
-      await cluster.waitReady();
-      assert(!readdirSync(dataDir).includes("outdated"));
-      await cluster.kill("n2");
-      const third = await connectTo("n3");
-      for (const key of keys) assert.equal(await third.call("GET", key), "new");
-    });
+    cluster.startNode("n1");
+    cluster.startNode("n3", ["--rebuild"]);
+    await cluster.waitReady();
+    assert(!readdirSync(dataDir).includes("outdated"));
+    await cluster.kill("n2");
+    const third = await cluster.resp("n3");
+    for (const key of keys) assert.equal(await third.call("GET", key), "new");
   });
-}
+});
+
+test("a cluster starts from snapshots of different moments, and names the older copy of an eventual keyspace", async (t) => {
+  await inCluster(async (cluster: Cluster) => {
+    const { dataDir } = cluster.node("n3");
+    const copy = makeTempDir(t);
+    const client = await cluster.resp("n3");
+    await client.call("KEYSPACE", "CREATE", "sessions", "CONSISTENCY", "eventual");
+    await client.call("SELECT", "1");
+    await client.call("CONSISTENCY", "WRITE", "all");
+    assert.equal(await client.call("SET", "key", "old"), "OK");
+    cluster.pause("n3");
+    cpSync(dataDir, copy, { recursive: true });
+    cluster.resume("n3");
+    assert.equal(await client.call("SET", "key", "new"), "OK");
+    await cluster.killAll();
+    rmSync(dataDir, { recursive: true });
+    cpSync(copy, dataDir, { recursive: true });
+
+    for (const id of cluster.ids) cluster.startNode(id);
+    await cluster.waitReady();
+    const isNamed = (id: string) => /older copy.*--rebuild/.test(cluster.node(id).lifeLog);
+    await waitFor("n3 says so", () => isNamed("n3"));
+    assert.deepEqual(cluster.ids.filter(isNamed), ["n3"]);
+  });
+});
 
 test("a link in the place of the log's directory is followed from the first start on", async (t) => {
   await withCluster({ nodes: 1 }, async (cluster) => {

@@ -2,6 +2,7 @@
  * A short command may go through all of a large document, and a transaction may have hundreds of them. It is then carried
  * out in steps, a command at a time (docs/adr/0041).
  */
+import type { Key } from "../../core/bytes.js";
 import type { WeighedView } from "../types.js";
 import { type BundledCommand, possibleKeys } from "./bundle.js";
 
@@ -12,7 +13,7 @@ const WALKED_BYTES_A_WEIGHT = 2 * 1024;
 export class DocumentWalks {
   readonly #view: WeighedView;
   /** The data does not show a document that an earlier command brings. */
-  #broughtBytes = 0;
+  readonly #broughtBytes = new Map<Key, number>();
 
   constructor(view: WeighedView) {
     this.#view = view;
@@ -21,13 +22,16 @@ export class DocumentWalks {
   /** What documents add to the command's weight (weight.ts). Throws as `possibleKeys` and the view do. */
   weigh({ spec, args }: BundledCommand): number {
     if (spec.group !== "json" && spec.query === undefined) return 0;
-    let storedBytes = 0;
-    for (const key of possibleKeys(spec, args)) {
+    const keys = possibleKeys(spec, args);
+    // Of a `JSON.MSET` each key is taken to get the same share.
+    const sizeBytes = spec.access === "write" ? args.bytesUsed / keys.length : 0;
+    let walkedBytes = 0;
+    for (const key of keys) {
       const entry = this.#view.get(key);
-      if (entry?.type === "json") storedBytes += entry.end - entry.start;
+      const broughtBytes = this.#broughtBytes.get(key) ?? 0;
+      walkedBytes += Math.max(entry?.type === "json" ? entry.end - entry.start : 0, broughtBytes);
+      if (sizeBytes > broughtBytes) this.#broughtBytes.set(key, sizeBytes);
     }
-    const walkedBytes = Math.max(storedBytes, this.#broughtBytes);
-    this.#broughtBytes = Math.max(this.#broughtBytes, args.bytesUsed);
     return Math.floor(walkedBytes / WALKED_BYTES_A_WEIGHT);
   }
 }

@@ -1,14 +1,12 @@
 /**
- * A data directory that lacks writes which it has acknowledged: an older copy that was put back, or one on a disk that
- * loses what it has synced. With its vote a majority could go on without answered writes (ADR 0006). In an eventual keyspace
- * it would number new writes as earlier ones, which the other replicas would never take.
+ * A data directory that lacks entries which it has acknowledged: an older copy that was put back, or one on a disk that
+ * loses what it has synced. With its vote a majority could go on without writes that were answered (ADR 0006).
  *
- * Peers show it: a leader's heartbeat commits only what this replica has acknowledged, and a vector has only those of its
- * writes that were on its disk. The node then ends. It leaves a file, `outdated`, with the name of its disk: a supervisor
- * would start it again, perhaps when nobody who knows of the gap is up.
+ * A leader's heartbeat shows it, as it commits only what this replica has acknowledged. The node then ends. It leaves a file,
+ * `outdated`, with the name of its disk: a supervisor would start it again, perhaps when no leader knows of the gap any more.
  */
 import { MinikeyError } from "../../core/errors.js";
-import type { GroupId, NodeId } from "../../core/ids.js";
+import type { GroupId, LogIndex, NodeId } from "../../core/ids.js";
 import type { Disk } from "../../ports/disk.js";
 import type { Logger } from "../../ports/logger.js";
 import { readTextFile, replaceTextFile } from "../../storage/text-file.js";
@@ -16,7 +14,7 @@ import type { Identity } from "./identity.js";
 
 const FILE = "outdated";
 /** One may be a peer's fault, and that ends no node. */
-const CLAIMS_NEEDED = 3;
+const HEARTBEATS_NEEDED = 3;
 
 export interface OutdatedDataParts {
   readonly disk: Disk;
@@ -27,8 +25,8 @@ export interface OutdatedDataParts {
 
 export class OutdatedData {
   readonly #parts: OutdatedDataParts;
-  /** By peer and group: claims in a row of more than is here. */
-  readonly #gaps = new Map<string, number>();
+  /** Heartbeats in a row that have committed beyond the group's log. */
+  readonly #gaps = new Map<GroupId, number>();
   #isProven = false;
 
   constructor(parts: OutdatedDataParts) {
@@ -40,21 +38,16 @@ export class OutdatedData {
     return this.#isProven;
   }
 
-  /** `peer` says that this node has the group's entries, or its own writes, up to `claimed`; they end at `held`. */
-  onClaim(peer: NodeId, group: GroupId, claimed: number, held: number): void {
-    if (claimed <= held) {
-      if (this.#gaps.size > 0) this.#gaps.delete(`${peer} ${group}`);
+  onHeartbeat(leader: NodeId, group: GroupId, commit: LogIndex, lastIndex: LogIndex): void {
+    if (commit <= lastIndex) {
+      this.#gaps.delete(group);
       return;
     }
-    const count = (this.#gaps.get(`${peer} ${group}`) ?? 0) + 1;
-    this.#gaps.set(`${peer} ${group}`, count);
-    if (count >= CLAIMS_NEEDED)
-      this.#end(`${peer} knows of ${claimed} in group ${group}, this node of ${held}`);
-  }
-
-  #end(evidence: string): void {
-    if (this.#isProven) return;
+    const count = (this.#gaps.get(group) ?? 0) + 1;
+    this.#gaps.set(group, count);
+    if (count < HEARTBEATS_NEEDED || this.#isProven) return;
     this.#isProven = true;
+    const evidence = `${leader} knows of entry ${commit} of group ${group}, and the log ends at ${lastIndex}`;
     const { disk, identity, logger, onFatal } = this.#parts;
     replaceTextFile(disk, FILE, identity().disk)
       .catch((error: unknown) => logger.error("cannot mark the data as outdated", { reason: String(error) }))

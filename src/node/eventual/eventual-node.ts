@@ -18,7 +18,6 @@ import { copyingIn } from "../cluster/map/eventual-splits.js";
 import { countedIn } from "../cluster/map/moved-partitions.js";
 import { isRebalanceFast } from "../cluster/map/rebalance-pace.js";
 import { splitsIn } from "../cluster/map/split-map.js";
-import type { OutdatedData } from "../cluster/outdated-data.js";
 import { groupIn, type Route, type Router } from "../cluster/router.js";
 import type { BackgroundWork } from "../pacing/background-work.js";
 import type { EventSink } from "../protocol/event-sink.js";
@@ -43,7 +42,6 @@ export interface EventualNodeParts
   readonly logger: Logger;
   readonly time: Pick<ClusterTime, "nowMs" | "isSure">;
   readonly background: BackgroundWork;
-  readonly outdated: Pick<OutdatedData, "onClaim">;
   readonly log: WriteAheadLog;
   readonly notifications: EventSink;
   /** Own writes that a replica remembers for those that are away; `HINTS_MAX` unless said. */

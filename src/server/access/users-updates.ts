@@ -26,7 +26,7 @@ export class UsersUpdates {
     this.#catalog = catalog;
   }
 
-  /** Resolves when this node goes by the change. One that rejects keeps no other from being made. */
+  /** Resolves when this node goes by the change. A mistake in it keeps no other from being made; a write that fails rejects all. */
   make(change: UsersChange): Promise<void> {
     return new Promise((resolve, reject) => {
       this.#waiting.push({ change, resolve, reject });

@@ -75,13 +75,10 @@ describe("a user with many rules", () => {
     assert.equal(reads.callCount(), 2);
   });
 
-  it("has its subscriptions looked at when it changes, not when another user does", async (t) => {
+  it("is not let listen to what another has subscribed to on its connection, whichever user changes", async () => {
     const { access, principal } = await setUp(["+@all", "&news:*"]);
-    const topics = [{ name: "news:1", isPattern: false }];
-    const tries = t.mock.method(Glob.prototype, "matches").mock;
     await access.setUser("other", ["on"]);
-    assert.deepEqual([access.mayListen(principal, topics), tries.callCount()], [true, 0]);
-    await access.setUser("app", ["resetchannels"]);
-    assert.equal(access.mayListen(principal, topics), false);
+    assert.equal(access.mayListen(principal, [{ name: "news:1", isPattern: false }]), true);
+    assert.equal(access.mayListen(principal, [{ name: "secret", isPattern: false }]), false);
   });
 });

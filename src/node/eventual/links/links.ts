@@ -5,7 +5,6 @@
 
 import { ByteReader } from "../../../codec/byte-reader.js";
 import type { Bytes } from "../../../core/bytes.js";
-import { MinikeyError } from "../../../core/errors.js";
 import {
   type GroupId,
   type KeyspaceId,
@@ -22,7 +21,6 @@ import type { Logger } from "../../../ports/logger.js";
 import type { Random } from "../../../ports/random.js";
 import type { Transport } from "../../../ports/transport.js";
 import type { Congestion } from "../../cluster/congestion.js";
-import type { OutdatedData } from "../../cluster/outdated-data.js";
 import type { BackgroundWork, Step } from "../../pacing/background-work.js";
 import { BulkGate } from "../../pacing/bulk-gate.js";
 import type { EventualLevel } from "../../protocol/levels.js";
@@ -58,7 +56,6 @@ export interface LinksParts {
   readonly clock: Clock;
   readonly background: BackgroundWork;
   readonly congestion: Pick<Congestion, "graceMs">;
-  readonly outdated: Pick<OutdatedData, "onClaim">;
   readonly random: Random;
   readonly logger: Logger;
   readonly transport: Transport;
@@ -102,6 +99,7 @@ export class EventualLinks implements LinkHost, Copies {
   #awake: PartitionLinks[] = [];
   /** Of the map that was followed last. */
   #epoch = -1;
+  #isOlderCopy = false;
 
   constructor(parts: LinksParts) {
     this.#parts = parts;
@@ -183,23 +181,23 @@ export class EventualLinks implements LinkHost, Copies {
     if (links === undefined || frame.to !== links.replica.self) return;
     if (this.#parts.nodeOf(frame.from) !== from) return;
     this.#followMap();
-    if ("standing" in frame.message) this.#requireOwnWrites(from, links, frame.message.standing);
+    if ("standing" in frame.message) this.#checkOwnWrites(from, links, frame.message.standing);
     links.onMessage(frame.from, frame.message, body.length);
   }
 
-  /** A vector with more of this replica's writes than it has made would count as a copy of the next ones. */
-  #requireOwnWrites(from: NodeId, links: PartitionLinks, { vector }: Standing): void {
-    const { given, group, self } = links.replica;
-    const claimed = vector.get(self);
-    // The other knows that this replica is gone.
-    if (claimed >= LAST_NUMBER) return;
-    this.#parts.outdated.onClaim(from, group, claimed, given);
-    if (claimed <= given) return;
-    // It is to say so again before this replica's writes have come that far.
-    links.tellAll(true);
-    throw new MinikeyError(
-      "PROTOCOL",
-      `a vector has ${claimed} writes of this replica, which has made ${given}`,
+  /**
+   * A vector with more of this replica's writes than it has made shows an older copy of its data. The node goes on all the
+   * same: restored from snapshots of their machines, all nodes but one are such, and a rebuild needs a majority.
+   */
+  #checkOwnWrites(from: NodeId, { replica }: PartitionLinks, { vector }: Standing): void {
+    const claimed = vector.get(replica.self);
+    // With the last number the other says that this replica is gone.
+    if (claimed <= replica.given || claimed >= LAST_NUMBER || this.#isOlderCopy) return;
+    this.#isOlderCopy = true;
+    this.logger.error(
+      "this node's data is an older copy: others will not take its next writes to eventual keyspaces. " +
+        "Start it with --rebuild, one node at a time",
+      { group: replica.group, peer: from, writesThere: claimed, writesHere: replica.given },
     );
   }
 

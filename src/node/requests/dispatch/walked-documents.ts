@@ -9,12 +9,13 @@ import type { PlacedCommand } from "./placed-command.js";
 
 /** Hundreds of smaller ones fit a turn. */
 const LARGE_BYTES = 32 * 1024;
-/** To look at a document may be to copy it, so one stands for the next few. */
-const SKIPPED_LOOKS = 6;
+/** To look at a document may be to copy it, so one stands for the next few: 0 to 11 in turn, as reads may repeat in any pattern. */
+const SKIPPED_LOOKS_MAX = 11;
 
 export class WalkedDocuments {
   readonly #requests: Pick<Requests, "replica">;
   #sizeBytes = 0;
+  #looks = 0;
   #looksToSkip = 0;
 
   constructor(requests: Pick<Requests, "replica">) {
@@ -29,7 +30,8 @@ export class WalkedDocuments {
     else {
       const entry = this.#requests.replica(group)?.readable?.view.get(args.key(1));
       this.#sizeBytes = entry === undefined ? 0 : entry.end - entry.start;
-      this.#looksToSkip = SKIPPED_LOOKS;
+      this.#looks += 1;
+      this.#looksToSkip = this.#looks % (SKIPPED_LOOKS_MAX + 1);
     }
     if (this.#sizeBytes >= LARGE_BYTES) context.order?.noteWalked(this.#sizeBytes);
   }

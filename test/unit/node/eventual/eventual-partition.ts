@@ -158,7 +158,6 @@ export class PartitionNode {
       scheduleTurn: () => process.later(0, () => this.#turn()),
     });
     this.links = new EventualLinks({
-      outdated: { onClaim: (_peer, _group, claimed, held) => assert(claimed <= held) },
       clock,
       background,
       congestion: { graceMs: () => 0 },

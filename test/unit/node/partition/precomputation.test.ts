@@ -367,7 +367,7 @@ test("so is one that goes through a large document again and again, a stored one
   assert.deepEqual(apply(multi(...queries)), [ones, true]);
   assert.deepEqual(apply(multi(...edits)), [edits.map(() => "[1]"), true]);
   assert.deepEqual(apply(multi(["JSON.SET", "doc", "$", '{"n":1}'])), [["OK"], false]);
-  assert.deepEqual(apply(multi(...queries)), [ones, false]);
+  assert.deepEqual(apply(multi(["JSON.SET", "other", "$", document], ...queries)), [["OK", ...ones], false]);
 });
 
 test("a transaction that reads more than 16 MiB is carried out at once", async () => {
