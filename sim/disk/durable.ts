@@ -141,6 +141,7 @@ export class SimLog implements WriteAheadLog {
     this.#queued.push({ kind: "drop", group, onDurable });
   }
 
+  /** This log never fails: its node crashes instead. */
   unlessFailed(durable: Promise<void>): Promise<void> {
     return durable;
   }

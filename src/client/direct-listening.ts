@@ -44,6 +44,8 @@ export class DirectListening implements Subscriber {
   close(): void {
     this.#isClosed = true;
     this.#pubsub.unsubscribe("channel", this.#listeners.keys(), this);
+    // Messages that are on their way hold these.
+    for (const listeners of this.#listeners.values()) listeners.clear();
     this.#listeners.clear();
   }
 }

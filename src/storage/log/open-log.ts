@@ -56,7 +56,11 @@ export async function openLog(
         usedBytes: endBytes,
       })),
     });
-    await cutOff(scan.segments.at(-1));
+    await cutOff(scan.segments.at(-1)).catch(async (error: unknown) => {
+      // Its timer would keep the process alive. The first failure is the one to tell.
+      await log.close().catch(() => undefined);
+      throw error;
+    });
     const { tornTail, segments } = scan;
     return { log, report: { groups, tornTail, segments: segments.length, records: replay.records } };
   } finally {

@@ -143,6 +143,16 @@ test("stop() ends a slow script, also one that other calls wait behind", async (
   await Promise.all([script, db.command("FLUSHALL"), node.stop()]);
 });
 
+test("a listener of a node that is alone hears nothing once its client is closed", async (t) => {
+  const node = await start(t);
+  const [publisher, subscriber] = [node.client(), node.client()];
+  const listener = t.mock.fn();
+  await subscriber.subscribe("news", listener);
+  await publisher.publish("news", "early");
+  await Promise.all([publisher.publish("news", "late"), subscriber.close()]);
+  assert.equal(listener.mock.callCount(), 1);
+});
+
 test("after onFatal every call of a node that is alone rejects, and stop() frees the directory", async (t) => {
   const source = `
     import { randomBytes } from "node:crypto";

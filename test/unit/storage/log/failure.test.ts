@@ -95,6 +95,22 @@ describe("the log, when the disk refuses", () => {
     }
   });
 
+  it("leaves no timer that would keep the process alive, wherever opening fails", async () => {
+    const refused: string[] = [];
+    for (let operation = 1; operation <= 40; operation += 1) {
+      const run = new LogRun(seededChance(1), 16 * SEGMENT_BYTES);
+      await run.open();
+      await run.log?.close();
+      run.restart("kill");
+      run.disk.failAt = { operation, code: "EIO" };
+      await run.open().catch((error: unknown) => {
+        refused.push(String(error));
+        assert.equal(run.clock.pendingTimers, 0, String(error));
+      });
+    }
+    assert.match(refused.join(), /cannot cut/);
+  });
+
   it("takes no append after a failure, and closes", async () => {
     const run = new LogRun(seededChance(1), SEGMENT_BYTES);
     await run.open();

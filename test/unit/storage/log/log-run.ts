@@ -9,6 +9,7 @@ import type { MinikeyError } from "../../../../src/core/errors.js";
 import type { GroupId } from "../../../../src/core/ids.js";
 import { openLog } from "../../../../src/storage/log/open-log.js";
 import type { LogAppend, RecoveryReport, WriteAheadLog } from "../../../../src/storage/log/types.js";
+import { HandClock } from "../../../support/hand-clock.js";
 import { applyToModel, describeState, type LogOperation, type ModelState } from "./log-model.js";
 
 export const DIRECTORY = "log";
@@ -22,6 +23,8 @@ export class LogRun {
   /** Segments for which there was no room ahead of need. */
   fullAt: string[] = [];
   reports: RecoveryReport[] = [];
+  /** Of the present process. It is never turned. */
+  clock = new HandClock();
   /** `#states[i]`: the model after `i` of the operations given to the log since the last restart. */
   #states: ModelState[] = [new Map()];
   /** That many of them are acknowledged. */
@@ -107,6 +110,7 @@ export class LogRun {
         below: (bound) => Math.floor(this.chance() * bound),
         id48: () => Math.floor(this.chance() * 2 ** 48),
       },
+      clock: this.clock,
       segmentBytes: this.segmentBytes,
       onFailure: (error) => this.failures.push(error),
       onFull: (path) => this.fullAt.push(path),
@@ -118,6 +122,7 @@ export class LogRun {
     this.disk = this.disk.restart(how);
     this.log = undefined;
     this.failures = [];
+    this.clock = new HandClock();
   }
 
   #agree({ groups }: RecoveryReport): void {
