@@ -6,7 +6,7 @@ import { readBatchHeader } from "../../../src/node/partition/batch.js";
 import { LOG_VERSION } from "../../../src/node/replication/log-versions.js";
 import { Requests } from "../../../src/node/requests/requests.js";
 import { preferredLeaders } from "../../../src/sharding/leaders.js";
-import { runFirstRelease } from "./first-release.js";
+import { clusterBeforeLastUpgrade, runFirstRelease } from "./first-release.js";
 import { ask, electionsWithin, outcomeOf, pass, startedCluster, until } from "./scenario.js";
 
 const formatsOn = ({ node }: SimNode) => node?.status().formats;
@@ -44,9 +44,8 @@ test("batches have no budget while the first release runs", async (t) => {
 });
 
 test("a node that dies while the upgrade is held holds up nothing once it is finished", async () => {
-  const cluster = await startedCluster({ nodes: 3, partitions: 1 });
+  const { cluster, old } = await clusterBeforeLastUpgrade();
   const [first, second, third] = cluster.nodes;
-  const old = runFirstRelease(cluster, third);
   await until(cluster, "the third is known to be old", () => formatsOn(first)?.older.length === 1);
   assert.equal(await outcomeOf(cluster, "it is held", first.node?.members.holdFormats()), undefined);
   assert.equal(first.node?.clusterMap.formatsMax, 1);
@@ -63,9 +62,8 @@ test("a node that dies while the upgrade is held holds up nothing once it is fin
 });
 
 test("a node of the first release that is gone for good is removed, and the upgrade ends", async () => {
-  const cluster = await startedCluster({ nodes: 3, partitions: 1 });
+  const { cluster } = await clusterBeforeLastUpgrade();
   const [first, second, third] = cluster.nodes;
-  runFirstRelease(cluster, third);
   await until(cluster, "the third is known to be old", () => formatsOn(first)?.older.length === 1);
   const refused = await outcomeOf(cluster, "it is refused", first.node?.members.remove(third.id, true));
   assert.match(String(refused), /n3 runs an earlier release.* or stop it for good/);
