@@ -575,7 +575,8 @@ export class SimCluster {
   #logger(id: NodeId): Logger {
     const write = (level: string) => (message: string, fields?: object) => {
       const isPeersFault = message === "a peer sent what cannot be understood";
-      if (isPeersFault && this.world.network.tamper === undefined) {
+      const isFalseAlarm = isPeersFault || message.includes("is an older copy");
+      if (isFalseAlarm && this.world.network.tamper === undefined) {
         this.fatal.push(`${id}: ${message}: ${JSON.stringify(fields)}`);
       }
       const details = fields === undefined ? "" : ` ${JSON.stringify(fields)}`;

@@ -8,6 +8,7 @@ import { type BundledCommand, possibleKeys } from "./bundle.js";
 
 /** So much of a document takes as long as an argument. */
 const WALKED_BYTES_A_WEIGHT = 2 * 1024;
+const MOVES: ReadonlySet<string> = new Set(["RENAME", "RENAMENX", "COPY"]);
 
 /** Weighs the commands of one transaction, in their order, before any of them is carried out. */
 export class DocumentWalks {
@@ -21,18 +22,23 @@ export class DocumentWalks {
 
   /** What documents add to the command's weight (weight.ts). Throws as `possibleKeys` and the view do. */
   weigh({ spec, args }: BundledCommand): number {
+    if (MOVES.has(spec.name)) this.#broughtBytes.set(args.key(2), this.#sizeOf(args.key(1)));
     if (spec.group !== "json" && spec.query === undefined) return 0;
     const keys = possibleKeys(spec, args);
     // Of a `JSON.MSET` each key is taken to get the same share.
     const sizeBytes = spec.access === "write" ? args.bytesUsed / keys.length : 0;
     let walkedBytes = 0;
     for (const key of keys) {
-      const entry = this.#view.get(key);
-      const broughtBytes = this.#broughtBytes.get(key) ?? 0;
-      walkedBytes += Math.max(entry?.type === "json" ? entry.end - entry.start : 0, broughtBytes);
-      if (sizeBytes > broughtBytes) this.#broughtBytes.set(key, sizeBytes);
+      const documentBytes = this.#sizeOf(key);
+      walkedBytes += documentBytes;
+      if (sizeBytes > documentBytes) this.#broughtBytes.set(key, sizeBytes);
     }
     return Math.floor(walkedBytes / WALKED_BYTES_A_WEIGHT);
+  }
+
+  #sizeOf(key: Key): number {
+    const entry = this.#view.get(key);
+    return Math.max(entry?.type === "json" ? entry.end - entry.start : 0, this.#broughtBytes.get(key) ?? 0);
   }
 }
 

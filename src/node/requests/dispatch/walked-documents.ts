@@ -9,8 +9,8 @@ import type { PlacedCommand } from "./placed-command.js";
 
 /** Hundreds of smaller ones fit a turn. */
 const LARGE_BYTES = 32 * 1024;
-/** To look at a document may be to copy it, so one stands for the next few: 0 to 11 in turn, as reads may repeat in any pattern. */
-const SKIPPED_LOOKS_MAX = 11;
+/** To look at a document may be to copy it, so one stands for the next few: 0 to 15 in turn, as reads may repeat in a pattern. */
+const SKIPPED_LOOKS_MAX = 15;
 
 export class WalkedDocuments {
   readonly #requests: Pick<Requests, "replica">;

@@ -166,7 +166,7 @@ export class PartitionNode {
         debug: () => undefined,
         info: () => undefined,
         warn: () => undefined,
-        error: () => undefined,
+        error: (message) => assert.doesNotMatch(message, /older copy/),
       },
       transport: this.#transport(),
       limits: { ...LINK_LIMITS, ...options.limits },
