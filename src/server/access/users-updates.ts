@@ -5,6 +5,7 @@
 import type { CommandCatalog } from "../../access/command-catalog.js";
 import { firstDocument, parseDocument, type UsersDocument } from "../../access/users-document.js";
 import type { SharedDocument } from "../../node/protocol/shared-document.js";
+import { UsersSize } from "./users-size.js";
 
 /** Resolves with its argument when there is nothing to change. It is called again when another node was faster. */
 export type UsersChange = (document: UsersDocument) => Promise<UsersDocument>;
@@ -53,10 +54,11 @@ export class UsersUpdates {
     await this.#document.update(async (text) => {
       errors.clear();
       const before = text === undefined ? firstDocument(this.#catalog) : parseDocument(text);
+      const size = new UsersSize(before, text);
       let after = before;
       for (const update of updates) {
         try {
-          after = await update.change(after);
+          after = size.admit(await update.change(after));
         } catch (error) {
           errors.set(update, error);
         }

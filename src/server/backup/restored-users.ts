@@ -5,6 +5,7 @@
 import { parseDocument, type UsersDocument } from "../../access/users-document.js";
 import { MinikeyError } from "../../core/errors.js";
 import type { SharedDocument } from "../../node/protocol/shared-document.js";
+import { UsersSize } from "../access/users-size.js";
 import { restoreAfterKeys } from "./after-keys.js";
 
 /** Resolves with the names of those that were added. */
@@ -17,16 +18,18 @@ export async function restoreUsers(document: SharedDocument, users: string): Pro
       return users;
     }
     const present = parseDocument(text);
-    const missing = backedUp.users.filter(({ name }) => !present.users.some((user) => user.name === name));
+    const names = new Set(present.users.map(({ name }) => name));
+    const missing = backedUp.users.filter(({ name }) => !names.has(name));
     // Also when an earlier try has added them, and was not answered.
     if (missing.length === 0) return undefined;
     added = missing.map(({ name }) => name);
     const numbered = missing.map((user, i) => ({ ...user, id: present.nextId + i }));
-    return JSON.stringify({
+    const all = {
       ...present,
       nextId: present.nextId + missing.length,
       users: [...present.users, ...numbered],
-    });
+    };
+    return JSON.stringify(new UsersSize(present, text).admit(all));
   };
   const advice = "see ACL LIST, and add who is missing by ACL SETUSER";
   await restoreAfterKeys("the users", advice, async () => await document.update(add));

@@ -7,6 +7,7 @@ import { keyspaceId } from "../../../../src/core/ids.js";
 import type { ClusterAccess } from "../../../../src/server/access/cluster-access.js";
 import { Passwords } from "../../../../src/server/access/passwords.js";
 import { accessTo } from "../../../../src/server/access-to.js";
+import { restoreUsers } from "../../../../src/server/backup/restored-users.js";
 import { HandClock } from "../../../support/hand-clock.js";
 import { LogRecorder } from "../../../support/log-recorder.js";
 import { MemoryDatabase } from "../../../support/memory-database.js";
@@ -307,6 +308,47 @@ describe("changes of users at the same time", () => {
     const hashes = t.mock.method(Passwords.prototype, "verifier").mock;
     await Promise.all([access.setUser("app", ["on", ">secret"]), otherNode.setUser("other", ["on"])]);
     assert.deepEqual([access.accounts.length, hashes.callCount()], [3, 1]);
+  });
+});
+
+describe("the limit of all users' size", () => {
+  const MIB = 1024 * 1024;
+  const patternsOf = (mib: number): string[] =>
+    Array.from({ length: 32 * mib }, (_, i) => `~${i}:`.padEnd(MIB / 32, "x"));
+  const namesIn = (access: ClusterAccess): string => access.accounts.map(({ user }) => user.name).join();
+  const TOO_LARGE = { code: "BAD_REQUEST", message: /more than 16 MiB: delete some first/ };
+
+  it("refuses just the change that passes it, of several in one write", async () => {
+    const { access } = await setUpKnown();
+    const results = await Promise.allSettled(
+      [6, 6, 6, 3].map((mib, i) => access.setUser(`u${i}`, patternsOf(mib))),
+    );
+    assert.equal(results.map(({ status }) => status).join(), "fulfilled,fulfilled,rejected,fulfilled");
+    assert.equal(namesIn(access), "default,u0,u1,u3");
+    await assert.rejects(access.setUser("u3", patternsOf(5)), TOO_LARGE);
+    await access.setUser("u0", ["-get"]);
+  });
+
+  it("lets a larger document shrink step by step", async () => {
+    const { access, database } = await setUpKnown();
+    const users = [
+      { id: 1, name: "default", rules: ["on", "nopass", "~a"] },
+      { id: 2, name: "large", rules: patternsOf(17) },
+    ];
+    await database.users.update(() => Promise.resolve(JSON.stringify({ nextId: 3, users })));
+    await assert.rejects(access.makeToken("default", 60), TOO_LARGE);
+    await access.setUser("large", ["resetkeys", ...patternsOf(17).slice(1)]);
+    assert.equal(await access.deleteUsers(["large"]), 1);
+    await access.setUser("small", patternsOf(1));
+    assert.equal(namesIn(access), "default,small");
+  });
+
+  it("holds for the users that a restore adds", async () => {
+    const { access, database } = await setUpKnown();
+    await access.setUser("present", patternsOf(9));
+    const backedUp = JSON.stringify({ nextId: 2, users: [{ id: 1, name: "saved", rules: patternsOf(9) }] });
+    await assert.rejects(restoreUsers(database.users, backedUp), TOO_LARGE);
+    assert.equal(namesIn(access), "default,present");
   });
 });
 

@@ -1,0 +1,45 @@
+/**
+ * How large the document of the users may get. Each change writes all of it as one entry of the metadata group's log: from some
+ * 90 MiB on that is not committed in time, and then not even a user can be deleted.
+ */
+import type { StoredUser, UsersDocument } from "../../access/users-document.js";
+import { MinikeyError } from "../../core/errors.js";
+
+const USERS_MIB_MAX = 16;
+const USERS_BYTES_MAX = USERS_MIB_MAX * 1024 * 1024;
+
+/** Follows a document through its changes, and looks only at the users that each has touched. */
+export class UsersSize {
+  #document: UsersDocument;
+  #sizeBytes: number;
+
+  /** `text`: the document as it is stored, if it is. */
+  constructor(document: UsersDocument, text = JSON.stringify(document)) {
+    this.#document = document;
+    this.#sizeBytes = Buffer.byteLength(text);
+  }
+
+  /** Throws `BAD_REQUEST` for a change that grows beyond the limit, and then stays with the document before it. */
+  admit(changed: UsersDocument): UsersDocument {
+    const { users } = this.#document;
+    const addedBytes = bytesOfOthers(changed.users, users) - bytesOfOthers(users, changed.users);
+    if (addedBytes > 0 && this.#sizeBytes + addedBytes > USERS_BYTES_MAX) {
+      throw new MinikeyError(
+        "BAD_REQUEST",
+        `The rules and tokens of all users would take more than ${USERS_MIB_MAX} MiB: delete some first`,
+      );
+    }
+    this.#document = changed;
+    this.#sizeBytes += addedBytes;
+    return changed;
+  }
+}
+
+/** Of the users that are not among `known`, each with its comma. A change keeps the objects of those that it leaves alone. */
+function bytesOfOthers(users: readonly StoredUser[], known: readonly StoredUser[]): number {
+  const same = new Set(known);
+  return users.reduce(
+    (sum, user) => (same.has(user) ? sum : sum + Buffer.byteLength(JSON.stringify(user)) + 1),
+    0,
+  );
+}
