@@ -9,6 +9,9 @@ import path from "node:path";
 import type { Bytes } from "../core/bytes.js";
 import type { Disk, DiskFile, OpenOptions } from "../ports/disk.js";
 
+/** What ext4 and others keep at the top of a mounted disk. It belongs to root, and is no data. */
+export const LOST_AND_FOUND = "lost+found";
+
 /** Opens a data directory, and makes it (durably) when it is missing. */
 export async function openDisk(directory: string): Promise<Disk> {
   const root = path.resolve(directory);
@@ -43,7 +46,7 @@ class SystemDisk implements Disk {
   async list(directory: string): Promise<string[]> {
     try {
       const names = await call<string[]>((done) => fs.readdir(this.#resolve(directory), done));
-      return names.sort();
+      return names.filter((name) => name !== LOST_AND_FOUND).sort();
     } catch (error) {
       if (isCode(error, "ENOENT")) return [];
       throw error;
@@ -61,8 +64,16 @@ class SystemDisk implements Disk {
   }
 
   async removeTree(directory: string): Promise<void> {
-    if ((await this.list(directory)).length === 0) return;
-    await call((done) => fs.rm(this.#resolve(directory), { recursive: true, force: true }, done));
+    const names = await this.list(directory);
+    if (names.length === 0) return;
+    const where = this.#resolve(directory);
+    const facts = await call<fs.Stats>((done) => fs.lstat(where, done));
+    if (facts.isSymbolicLink()) return await this.remove(directory);
+    for (const name of names) {
+      await call((done) => fs.rm(path.join(where, name), { recursive: true, force: true }, done));
+    }
+    // It may be another file system, which a sync of its parent does not reach.
+    await syncDirectoryAt(where);
   }
 
   syncDirectory(directory: string): Promise<void> {

@@ -16,11 +16,14 @@ export interface Disk {
    * disk instead of two. When it fails, what was written is as undefined as after a failed `sync`.
    */
   open(path: string, options?: OpenOptions): Promise<DiskFile>;
-  /** Names in a directory, sorted; empty when it does not exist. */
+  /** Names in a directory, sorted, without the file system's own `lost+found`; empty when it does not exist. */
   list(directory: string): Promise<string[]>;
   rename(from: string, to: string): Promise<void>;
   remove(path: string): Promise<void>;
-  /** Removes a directory and all in it, of a link only the link. Nothing when it is empty or does not exist. */
+  /**
+   * Removes all that `list` shows of a directory, of a link only the link; nothing when it shows none. The directory
+   * itself may stay: a disk may be mounted there.
+   */
   removeTree(directory: string): Promise<void>;
   syncDirectory(directory: string): Promise<void>;
 }

@@ -301,7 +301,7 @@ async function hasIdentity(disk: Disk, directory: string): Promise<boolean> {
     await (await disk.open(`${directory}/${IDENTITY_FILE}`)).close();
     return true;
   } catch {
-    // No directory, or none that this user may look into, as `lost+found`.
+    // No directory, or none that this user may look into.
     return false;
   }
 }

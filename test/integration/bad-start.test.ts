@@ -343,6 +343,46 @@ test("a link in the place of the log's directory is followed from the first star
   });
 });
 
+const ON_MOUNTED_DISKS = `
+  import assert from "node:assert/strict";
+  import { existsSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+  const [library, dataDir] = process.argv.slice(1);
+  const { startNode } = await import(library);
+  const live = async (use) => {
+    const node = await startNode({ dataDir });
+    await use(node.client());
+    await node.stop();
+  };
+  await live((db) => db.put("key", "value"));
+  await live(async (db) => assert.equal(await db.get("key"), "value"));
+
+  for (const name of readdirSync(dataDir + "/wal")) if (name !== "lost+found") rmSync(dataDir + "/wal/" + name);
+  await assert.rejects(startNode({ dataDir }), { code: "DATA_CORRUPT", message: /the log is missing/ });
+
+  // As a rebuild leaves it, before it removes the data.
+  const identity = { nodeId: "n1", clusterId: "", memberNumber: 0, incarnation: 0, disk: "d", stage: "fresh" };
+  writeFileSync(dataDir + "/identity.json", JSON.stringify({ format: 1, ...identity }));
+  await live(async (db) => assert.equal(await db.get("key"), null));
+  for (const name of [".", "wal", "disk", "memory"]) assert.ok(existsSync(dataDir + "/" + name + "/lost+found"));
+`;
+
+test("mounted disks with a lost+found are started on and emptied, and one without the log is refused", {
+  skip: skipWithout("namespaces", "reason" in namespaces ? `no namespaces: ${namespaces.reason}` : undefined),
+}, (t) => {
+  assert.ok("command" in namespaces);
+  const script = `for name in . wal disk memory; do
+      mkdir -p "$0/$name"; mount -t tmpfs tmpfs "$0/$name"; mkdir "$0/$name/lost+found"
+    done
+    exec "$1" --input-type=module --eval "$2" "$3" "$0"`;
+  const [file, ...inside] = [...namespaces.command, "--mount", "sh", "-ec", script];
+  const args = [makeTempDir(t), process.execPath, ON_MOUNTED_DISKS, join(minikeyPath, "../index.js")];
+  const { status, stderr } = spawnSync(file, [...inside, ...args], {
+    encoding: "utf8",
+    timeout: PATIENCE_MS,
+  });
+  assert.equal(status, 0, stderr);
+});
+
 /** Every file's content, by path; not the locks, which tell of processes. */
 function filesOf(dataDir: string): Map<string, string> {
   const names = readdirSync(dataDir, { recursive: true, withFileTypes: true });

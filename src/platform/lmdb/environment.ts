@@ -2,41 +2,55 @@
  * Makes an environment, and looks at one before LMDB does.
  *
  * LMDB trusts its file, and the library behind it ends the process when it cannot open one. So what can be seen
- * from outside is checked first, to say what is wrong; and a new environment is built under another name and
- * renamed when it is complete, so that one that lacks anything is damaged, never half-made.
+ * from outside is checked first, to say what is wrong; and a new environment is built in a directory of its own,
+ * and its file moved into place when it is complete, so that one that lacks anything is damaged, never half-made.
  */
 import { readSync } from "node:fs";
-import { chmod, type FileHandle, mkdir, open, rename, rm, rmdir, stat, writeFile } from "node:fs/promises";
+import { chmod, type FileHandle, mkdir, open, readdir, rename, rm, stat, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { type Bytes } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
+import { LOST_AND_FOUND } from "../disk.js";
 import { COMPLETE_KEYS, type LmdbModule, openStore } from "./binding.js";
 import { encodeFormat, FORMAT_KEY, FORMAT_VERSION } from "./layout.js";
 import { commitOfRoots, findDamage, type ReadableFile, readRoots } from "./meta-page.js";
 
 /** LMDB makes files that everybody can read, so nobody else gets into their directory. */
 const OWNER_ONLY = 0o700;
+const OWNER_ONLY_FILE = 0o600;
 export const DATA_FILE = "data.mdb";
+/** Within the environment's directory, which may be a mounted disk: no rename leads there from outside. */
+const FRESH_DIRECTORY = `${DATA_FILE}.new`;
 /** The lock file and the first pages, of the largest size. */
 const NEW_ENVIRONMENT_BYTES_MAX = 512 * 1024;
 
 /** Makes the environment at `path` unless there is one. */
 export async function makeEnvironment(lmdb: LmdbModule, path: string): Promise<void> {
-  if (await exists(join(path, DATA_FILE))) return await keepPrivate(path);
-  const fresh = `${path}.new`;
+  const fresh = join(path, FRESH_DIRECTORY);
   await rm(fresh, { recursive: true, force: true });
-  await mkdir(fresh, { recursive: true, mode: OWNER_ONLY });
+  if (await exists(join(path, DATA_FILE))) return await keepPrivate(path);
+  await mkdir(path, { recursive: true, mode: OWNER_ONLY });
+  await requireEmpty(path);
+  await keepPrivate(path);
+  await mkdir(fresh, { mode: OWNER_ONLY });
   await requireRoom(fresh);
   const store = openStore(lmdb, fresh, COMPLETE_KEYS);
   store.transactionSync(() => {
     store.put(FORMAT_KEY, encodeFormat(FORMAT_VERSION));
   });
   await store.close();
-  await syncDirectory(fresh);
-  // An empty directory of this name may be there; anything else is not ours to replace.
-  if (await exists(path)) await rmdir(path);
-  await rename(fresh, path);
+  // The top of a mounted disk may have another owner, and stay open to all.
+  await chmod(join(fresh, DATA_FILE), OWNER_ONLY_FILE).catch(() => undefined);
+  await rename(join(fresh, DATA_FILE), join(path, DATA_FILE));
+  await rm(fresh, { recursive: true });
+  await syncDirectory(path);
   await syncDirectory(dirname(path));
+}
+
+/** What is there without a data file is the rest of an environment, or not ours. */
+async function requireEmpty(path: string): Promise<void> {
+  const other = (await readdir(path)).find((name) => name !== LOST_AND_FOUND);
+  if (other !== undefined) throw new Error(`it holds ${other}, but no ${DATA_FILE}`);
 }
 
 /** Rejects as a write does on a full disk. LMDB would end the process with a signal, and without a word. */

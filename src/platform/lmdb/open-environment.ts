@@ -1,4 +1,5 @@
 /** Opens an environment for a node's own thread, as its last whole checkpoint has left it. */
+import { existsSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { dirname } from "node:path";
 import { MinikeyError } from "../../core/errors.js";
@@ -55,7 +56,7 @@ const failToOpen =
   (error: unknown): never => {
     if (error instanceof MinikeyError) throw error;
     endPrintedLine(error);
-    const problem = describeFailure(error, freeBytesAt(dirname(path)));
+    const problem = describeFailure(error, freeBytesAt(existsSync(path) ? path : dirname(path)));
     throw new MinikeyError("DISK_FAILED", `opening ${path} failed: ${problem}`, { cause: error });
   };
 

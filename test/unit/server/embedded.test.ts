@@ -1,6 +1,8 @@
 /** A node without peers and ports, when its start or its stop fails. */
 
 import assert from "node:assert/strict";
+import { mkdirSync, readdirSync, rmSync, symlinkSync } from "node:fs";
+import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { GroupManager } from "../../../src/node/cluster/group-manager.js";
 import { Checkpoints } from "../../../src/node/replication/checkpoints.js";
@@ -69,4 +71,22 @@ test("a stop that fails closes the storage and frees the directory", async (t) =
   await assert.rejects(opened.stop(), /broken/);
   checkpoint.mock.restore();
   await (await openEmbeddedNode(settings)).stop();
+});
+
+for (const name of ["wal", "disk"]) {
+  test(`a link in the place of ${name} is followed to a disk with nothing but lost+found`, async (t) => {
+    const settings = settingsFor(t);
+    const elsewhere = makeTempDir(t);
+    mkdirSync(join(elsewhere, "lost+found"));
+    symlinkSync(elsewhere, join(settings.dataDir, name));
+    await (await openEmbeddedNode(settings)).stop();
+    assert.ok(readdirSync(elsewhere).length > 1);
+  });
+}
+
+test("a disk engine that has lost its data file is not made anew", async (t) => {
+  const settings = settingsFor(t);
+  await (await openEmbeddedNode(settings)).stop();
+  rmSync(join(settings.dataDir, "disk/data.mdb"));
+  await assert.rejects(openEmbeddedNode(settings), { message: /holds lock\.mdb, but no data\.mdb/ });
 });
