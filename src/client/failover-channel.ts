@@ -30,6 +30,7 @@ import {
   setsLevel,
   settingsAfter,
 } from "./connection-settings.js";
+import { readTimeoutMs } from "./limit-options.js";
 import { Listening } from "./listening.js";
 import type { Password } from "./login.js";
 import { type ConnectionListener, IN_FLIGHT_MAX, NodeConnection } from "./node-connection.js";
@@ -71,9 +72,6 @@ export interface FailoverOptions {
 /** In RESP2 a message cannot be told from a reply. */
 const noMessagesInResp2 = (): MinikeyError =>
   new MinikeyError("UNSUPPORTED", "subscribe() needs RESP3: use another client for it, or for HELLO 2");
-
-/** JavaScript may give a duration as text, from a variable of the environment: `+` would join the two. */
-const later = (nowMs: number, durationMs: number | string): number => nowMs + Number(durationMs);
 
 export class FailoverChannel implements Channel {
   readonly #addresses: readonly Address[];
@@ -156,9 +154,14 @@ export class FailoverChannel implements Channel {
       request.onReply(noMessagesInResp2());
       return;
     }
+    const timeoutMs = readTimeoutMs(request.timeoutMs ?? this.#options.timeoutMs);
+    if (typeof timeoutMs !== "number") {
+      request.onReply(timeoutMs);
+      return;
+    }
     this.#pending += 1;
     this.#sweepTimer.start();
-    const deadlineMs = later(this.#world.clock.monotonicMs(), request.timeoutMs ?? this.#options.timeoutMs);
+    const deadlineMs = this.#world.clock.monotonicMs() + timeoutMs;
     this.#queue.push(new Outgoing(withOwnBytes(request), deadlineMs, this.#onAnswered));
     this.#scheduleFlush();
   }
@@ -502,7 +505,7 @@ export class FailoverChannel implements Channel {
     if (readLevel === "all" || writeLevel === "all" || this.#connection?.kind === "eventual") return;
     const nowMs = this.#world.clock.monotonicMs();
     if (this.#addresses.length === 1 || nowMs < this.#staysUntilMs) return;
-    this.#staysUntilMs = later(nowMs, this.#options.stallMs);
+    this.#staysUntilMs = nowMs + this.#options.stallMs;
     this.#isRetiring = true;
   }
 

@@ -46,3 +46,32 @@ test("a condition or an expiry that is not understood writes nothing", async (t)
   ])
     assert.equal(await client.set("other", "v", options as never), true);
 });
+
+const NO_NUMBERS = [Number.NaN, "5s", "", true, {}];
+const LIMITS = ["timeoutMs", "connectTimeoutMs", "stallMs", "pendingMax"];
+
+test("connect names a limit that is negative or no number", async (t) => {
+  const server = await startMemoryServer();
+  t.after(() => server.stop());
+  for (const name of LIMITS) {
+    const refusal = { code: "BAD_REQUEST", message: new RegExp(`^${name}: expected a number`) };
+    for (const value of [...NO_NUMBERS, -1])
+      assert.throws(() => connect(server.address, { [name]: value }), refusal);
+    for (const value of [Number.POSITIVE_INFINITY, 2 ** 32, "60000", 60_000n, null, undefined]) {
+      const client = connect(server.address, { [name]: value });
+      t.after(() => client.close());
+      await client.ping();
+    }
+  }
+  assert.throws(() => connect(server.address, { connectTimeoutMs: 0 }), { code: "BAD_REQUEST" });
+});
+
+test("a call whose timeout is no number is not sent, and one whose deadline has passed is no mistake", async (t) => {
+  const client = await start(t);
+  const refusal = { code: "BAD_REQUEST", message: /^timeoutMs: expected a number/ };
+  for (const timeoutMs of NO_NUMBERS)
+    await assert.rejects(client.put("k", "v", { timeoutMs } as never), refusal);
+  for (const timeoutMs of [Number.POSITIVE_INFINITY, 2 ** 32, "60000", null])
+    assert.equal(await client.get("k", { timeoutMs } as never), null);
+  await client.ping({ timeoutMs: -1 }).catch((error: unknown) => assert.match(String(error), /within -1 ms/));
+});
