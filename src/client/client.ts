@@ -61,6 +61,12 @@ export interface ScanOptions extends ReadOptions {
   readonly pageSize?: number;
 }
 
+export interface ScanBufferOptions extends Omit<ScanOptions, "prefix" | "match"> {
+  readonly prefix?: KeyInput;
+  /** A glob pattern as `KEYS` takes it; instead of `prefix`. */
+  readonly match?: KeyInput;
+}
+
 export interface ComputeOptions extends ReadOptions {
   /** What sin, cos and tan take, and asin, acos and atan give; default `radians`. */
   readonly angle?: "radians" | "degrees";
@@ -257,8 +263,20 @@ export class Client {
     return expectNumber(await this.#read(["DBSIZE"], options));
   }
 
-  /** Keys, page by page. A key that is there all the time comes at least once. */
-  async *scan(options: ScanOptions = {}): AsyncGenerator<string, void, undefined> {
+  /** Keys as UTF-8, page by page. A key that is there all the time comes at least once. */
+  scan(options: ScanOptions = {}): AsyncGenerator<string, void, undefined> {
+    return this.#scan(options, expectText);
+  }
+
+  /** As `scan`, but the keys' bytes: of a key that is no UTF-8, the text is that of another key. */
+  scanBuffer(options: ScanBufferOptions = {}): AsyncGenerator<Buffer, void, undefined> {
+    return this.#scan(options, (key) => Buffer.from(expectBytes(key) ?? ""));
+  }
+
+  async *#scan<Key>(
+    options: ScanBufferOptions,
+    toKey: (reply: WireReply) => Key,
+  ): AsyncGenerator<Key, void, undefined> {
     const match = options.match ?? (options.prefix === undefined ? undefined : globOfPrefix(options.prefix));
     const filter = match === undefined ? [] : ["MATCH", match];
     let cursor = "0";
@@ -266,7 +284,7 @@ export class Client {
       const args = ["SCAN", cursor, ...filter, "COUNT", options.pageSize ?? 100];
       const [next, keys] = expectArray(await this.#read(args, options));
       cursor = expectText(next);
-      for (const key of expectArray(keys)) yield expectText(key);
+      for (const key of expectArray(keys)) yield toKey(key);
     } while (cursor !== "0");
   }
 
@@ -386,6 +404,12 @@ export class Client {
 }
 
 /** The pattern that matches exactly what starts with `prefix`. */
-function globOfPrefix(prefix: string): string {
+function globOfPrefix(prefix: KeyInput): KeyInput {
+  if (typeof prefix === "string") return globOfText(prefix);
+  // Latin-1 has one character for each byte.
+  return Buffer.from(globOfText(Buffer.from(prefix).toString("latin1")), "latin1");
+}
+
+function globOfText(prefix: string): string {
   return `${prefix.replaceAll(/[\\*?[\]]/g, String.raw`\$&`)}*`;
 }

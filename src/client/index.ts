@@ -8,6 +8,7 @@ export {
   type MessageListener,
   type PutOptions,
   type ReadOptions,
+  type ScanBufferOptions,
   type ScanOptions,
   type WriteOptions,
 } from "./client.js";

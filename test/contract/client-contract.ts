@@ -346,6 +346,19 @@ export function testClient(name: string, open: (t: TestContext) => Promise<Clien
     assert.deepEqual(matched, ["xa:1"]);
   });
 
+  testIt("scanBuffer yields keys that are no UTF-8 so that they can be read and deleted", async (client) => {
+    const keys = ["ff2a80", "ff2afe", "ff41"].map((hex) => Buffer.from(hex, "hex"));
+    await client.mset(keys.map((key) => [key, key.toString("hex")] as const));
+    const found: Buffer[] = [];
+    const prefix = Uint8Array.of(0xff, "*".charCodeAt(0));
+    for await (const key of client.scanBuffer({ prefix, pageSize: 1 })) found.push(key);
+    assert.deepEqual(new Set(await client.mget(found)), new Set(["ff2a80", "ff2afe"]));
+    assert.equal(await client.deleteMany(found), 2);
+    const left: Buffer[] = [];
+    for await (const key of client.scanBuffer({ match: Buffer.from("ff2a", "hex") })) left.push(key);
+    assert.deepEqual(left, [keys[2]]);
+  });
+
   testIt("calls that are not awaited are carried out in their order", async (client) => {
     const answers = await Promise.all([
       client.put("k", "1"),
