@@ -8,6 +8,7 @@
 import { createInterface } from "node:readline";
 import type { Readable, Writable } from "node:stream";
 import { writeOutput } from "./output.js";
+import { SelectGuard } from "./refused-select.js";
 import { type Form, print, type ShellResult } from "./result.js";
 import type { Shell } from "./shell.js";
 
@@ -26,9 +27,10 @@ export async function runOnce(shell: Shell, command: string, output: BatchOutput
 /** Carries out every line of `input`; returns 1 when any failed. Waits for a reader that is slow. */
 export async function runLines(shell: Shell, input: Readable, output: BatchOutput): Promise<number> {
   const form: Form = { to: "pipe", json: output.json };
+  const guard = new SelectGuard(shell);
   let exitStatus = 0;
   for await (const line of createInterface({ input, crlfDelay: Number.POSITIVE_INFINITY })) {
-    const result = await shell.execute(line);
+    const result = await guard.execute(line);
     if (result.kind === "exit") break;
     if (await write(result, form, output)) exitStatus = 1;
   }

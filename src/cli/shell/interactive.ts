@@ -8,6 +8,7 @@ import { MinikeyError } from "../../core/errors.js";
 import { complete } from "./complete.js";
 import { type History, isSecret } from "./history.js";
 import { writeOutput } from "./output.js";
+import { isRefusedSelect } from "./refused-select.js";
 import { print, type ShellResult } from "./result.js";
 import type { Shell } from "./shell.js";
 
@@ -113,7 +114,14 @@ class LineLoop {
       this.#print("(no longer waiting: the command may or may not have been carried out)");
     } else {
       await this.#show(result);
+      if (isRefusedSelect(line, result)) this.#dropWaiting();
     }
+  }
+
+  #dropWaiting(): void {
+    if (this.#waiting.length === 0) return;
+    this.#waiting.length = 0;
+    this.#print("(the lines behind it are dropped: they were meant for another keyspace)");
   }
 
   async #show(result: ShellResult): Promise<void> {

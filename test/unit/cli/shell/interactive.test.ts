@@ -75,6 +75,15 @@ test("a line is carried out and its reply shown; lines typed ahead follow in ord
   assert.doesNotMatch(terminal.shown, /integer/);
 });
 
+test("a refused SELECT drops the lines that were pasted behind it, and not those typed later", async (t) => {
+  const terminal = await openTerminal(t, join(makeTempDir(t), "history"));
+  terminal.type("select nowhere\rset a 1\r");
+  await terminal.sees("no such keyspace");
+  terminal.type("exists a\rexit\r");
+  await terminal.ended;
+  assert.match(terminal.shown, /the lines behind it are dropped.*\(integer\) 0\n/s);
+});
+
 test("Ctrl-C clears the line, Ctrl-D leaves", async (t) => {
   const terminal = await openTerminal(t, join(makeTempDir(t), "history"));
   terminal.type("flushdb now");

@@ -364,3 +364,17 @@ test("Tab completes commands in the case typed, and key names by their prefix, q
   assert.deepEqual(await complete(shell, "get [x]"), [["[x]1"], "[x]"]);
   assert.deepEqual(await complete(shell, "help getr"), [["getrange "], "getr"]);
 });
+
+for (const select of ["SELECT cart", '"select" 999', 'SELECT "cart', "SELECT", "USE cart", "RESET now"]) {
+  test(`piped lines behind a refused ${select} touch no keys until a keyspace is selected`, async () => {
+    const shell = await openShell((await startServer()).address);
+    const printed = capture();
+    const refused = ["SET a lost", "FLUSHDB", "QUERY a"];
+    const lines = ["SET a kept", select, ...refused, "", "KEYSPACE CREATE cart", "SELECT cart", "SET a new"];
+    const input = Readable.from([[...lines, "SELECT 0", "GET a"].join("\n")]);
+    assert.equal(await runLines(shell, input, { ...printed, json: false }), 1);
+    const results = printed.texts().out.trimEnd().split("\n").slice(2);
+    for (const result of results.splice(0, refused.length)) assert.match(result, /not carried out: line 2 /);
+    assert.deepEqual(results, ["OK", "OK", "OK", "OK", "kept"]);
+  });
+}
