@@ -228,6 +228,14 @@ test("CONFIG SET requirepass does not claim to have removed a password", async (
   assert.equal(await remove(), "OK");
 });
 
+test("CONFIG REWRITE is refused in the words that tools look for, and says why", async () => {
+  const { ask } = await connect(await startServer());
+  assert.match(
+    String(await ask("CONFIG REWRITE")),
+    /ERR The server is running without a config file that it may write: that of --config is only read$/,
+  );
+});
+
 test("CONFIG GET gives the greatest integer back as it was set", async () => {
   const { ask } = await connect(await startServer());
   assert.equal(await ask("CONFIG SET slowlog-max-len 9223372036854775807"), "OK");
