@@ -43,6 +43,7 @@ import type { Disk } from "../ports/disk.js";
 import type { Logger } from "../ports/logger.js";
 import type { Random } from "../ports/random.js";
 import type { Transport } from "../ports/transport.js";
+import { onDisk } from "../storage/log/failures.js";
 import { CLUSTER_FILE, IDENTITY_FILE } from "./directory-files.js";
 
 /** What the directory holds, beside its lock and the identity. */
@@ -88,8 +89,8 @@ const FIRST_ID: NodeId = nodeId("n1");
 
 /**
  * Resolves with what to start with. Rejects with `MinikeyError`: `WRONG_CLUSTER`, `DATA_CORRUPT`, `DATA_NEWER`,
- * `BAD_CONFIG`. With `rebuild` or `join` it may wait for the cluster for as long as it takes; a rebuild changes nothing
- * meanwhile.
+ * `BAD_CONFIG`, `DISK_FAILED`. With `rebuild` or `join` it may wait for the cluster for as long as it takes; a rebuild
+ * changes nothing meanwhile.
  */
 export async function prepareDirectory(settings: DirectorySettings): Promise<PreparedDirectory> {
   const { disk, logger, rebuild } = settings;
@@ -275,14 +276,14 @@ async function readOwnIdentity(settings: DirectorySettings): Promise<Identity | 
 /** What has no identity any more may be all that there is of a cluster: it is not taken for a new node's. */
 async function requireNoData(disk: Disk): Promise<void> {
   for (const directory of DATA_DIRECTORIES) {
-    if ((await disk.list(directory)).length === 0) continue;
+    if ((await onDisk("list", directory, disk.list(directory))).length === 0) continue;
     throw new MinikeyError("DATA_CORRUPT", `identity.json is missing, but there is data in ${directory}`);
   }
 }
 
 /** Who starts a node where `minikey cluster` keeps its nodes looks for their data, and would find an empty database. */
 export async function requireNoNodes(dataDir: string, disk: Disk): Promise<void> {
-  const names = await disk.list("");
+  const names = await onDisk("list", dataDir, disk.list(""));
   const nodes: string[] = [];
   for (const name of names) if (await hasIdentity(disk, name)) nodes.push(name);
   if (nodes.length === 0) return;
@@ -364,9 +365,9 @@ async function emptyDirectory({ disk }: DirectorySettings, identity: Identity): 
 }
 
 async function removeData(disk: Disk): Promise<void> {
-  for (const directory of DATA_DIRECTORIES) await disk.removeTree(directory);
-  await removeOutdatedMark(disk);
-  await disk.syncDirectory("");
+  for (const directory of DATA_DIRECTORIES) await onDisk("empty", directory, disk.removeTree(directory));
+  await onDisk("remove", "the file outdated", removeOutdatedMark(disk));
+  await onDisk("sync", "the data directory", disk.syncDirectory(""));
 }
 
 function newIdentity({ id = FIRST_ID, random }: DirectorySettings, clusterId: string): Identity {

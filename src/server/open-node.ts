@@ -29,6 +29,7 @@ import type { Logger } from "../ports/logger.js";
 import type { Random } from "../ports/random.js";
 import type { Transport } from "../ports/transport.js";
 import { LuaScripts } from "../scripts/scripts.js";
+import { diskFailed } from "../storage/log/failures.js";
 import { openLog } from "../storage/log/open-log.js";
 import type { RecoveryReport } from "../storage/log/types.js";
 import { openMemoryEngine } from "../storage/memory/engine.js";
@@ -120,7 +121,7 @@ export interface OpenNode {
  */
 export async function openNode(settings: NodeSettings): Promise<OpenNode> {
   const advise = (error: unknown): never => {
-    throw withAdvice(error, settings);
+    throw withAdvice(error, settings, adviceAtStart);
   };
   // Storage can fail while it is opened, when there is no life to tell yet.
   let tellLife: (() => void) | undefined = undefined;
@@ -171,7 +172,7 @@ async function lockFor(dataDir: string, disk: Disk): Promise<DirectoryLock> {
     return await lockDirectory(dataDir);
   } catch (error) {
     await requireNoNodes(dataDir, disk);
-    throw error;
+    throw diskFailed("lock", "the data directory", error);
   }
 }
 
@@ -196,12 +197,22 @@ async function findMkdirFailure(path: string): Promise<unknown> {
 }
 
 /** What a person can do about it is said together with what is wrong, and where. */
-function withAdvice(failure: unknown, { dataDir, listen }: NodeSettings): unknown {
+function withAdvice(failure: unknown, { dataDir, listen }: NodeSettings, advise = adviceFor): unknown {
   const error = asDiskFull(failure) ?? failure;
   if (!(error instanceof MinikeyError)) return error;
-  const advice = adviceFor(error, listen !== undefined);
+  const advice = advise(error, listen !== undefined);
   if (advice === undefined) return error;
   return new MinikeyError(error.code, `${dataDir}: ${error.message}; ${advice}`, { cause: error });
+}
+
+function adviceAtStart(error: MinikeyError, hasPeers: boolean): string | undefined {
+  if (error.code === "DISK_FAILED" && /\b(?:EACCES|EPERM|EROFS)\b/.test(error.message)) {
+    return "the node's user must be able to read and write all in that directory";
+  }
+  if (error.code === "DISK_FAILED" && /\bEIO\b/.test(error.message)) {
+    return "check the disk, and start the node again";
+  }
+  return adviceFor(error, hasPeers);
 }
 
 function adviceFor({ code, message }: MinikeyError, hasPeers: boolean): string | undefined {

@@ -1,9 +1,19 @@
 /** Small files of a data directory that are replaced as a whole: durably, and in one step. */
 import { allocBytes, utf8ToBytes } from "../core/bytes.js";
 import type { Disk } from "../ports/disk.js";
+import { onDisk } from "./log/failures.js";
 
-/** Undefined when there is no such file in the data directory itself. */
-export async function readTextFile(disk: Disk, name: string): Promise<string | undefined> {
+/** Undefined when there is no such file in the data directory itself. Rejects with `DISK_FAILED`. */
+export function readTextFile(disk: Disk, name: string): Promise<string | undefined> {
+  return onDisk("read", name, read(disk, name));
+}
+
+/** Rejects with `DISK_FAILED`. */
+export function replaceTextFile(disk: Disk, name: string, text: string): Promise<void> {
+  return onDisk("write", name, replace(disk, name, text));
+}
+
+async function read(disk: Disk, name: string): Promise<string | undefined> {
   if (!(await disk.list("")).includes(name)) return undefined;
   const file = await disk.open(name);
   try {
@@ -15,7 +25,7 @@ export async function readTextFile(disk: Disk, name: string): Promise<string | u
   }
 }
 
-export async function replaceTextFile(disk: Disk, name: string, text: string): Promise<void> {
+async function replace(disk: Disk, name: string, text: string): Promise<void> {
   const temporary = `${name}.new`;
   const file = await disk.open(temporary, { create: true });
   try {

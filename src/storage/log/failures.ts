@@ -1,6 +1,7 @@
 /** How the log speaks of what goes wrong: always with the file, and the byte where there is one. */
 import { MinikeyError } from "../../core/errors.js";
 import { describeError } from "../../core/text.js";
+import type { DiskFile } from "../../ports/disk.js";
 
 /** The disk refused: the log must not be used any more. */
 export function diskFailed(action: string, path: string, error: unknown): MinikeyError {
@@ -30,6 +31,12 @@ export async function onDisk<T>(action: string, path: string, operation: Promise
   } catch (error) {
     throw diskFailed(action, path, error);
   }
+}
+
+/** Gives up a file on which something has failed. That failure is the one to tell. */
+export async function closeAndThrow(file: DiskFile, error: unknown): Promise<never> {
+  await file.close().catch(() => undefined);
+  throw error;
 }
 
 function codeOf(error: unknown): string | undefined {

@@ -8,7 +8,7 @@
 import { MinikeyError } from "../../core/errors.js";
 import type { GroupId } from "../../core/ids.js";
 import type { Disk } from "../../ports/disk.js";
-import { corrupt, onDisk } from "./failures.js";
+import { closeAndThrow, corrupt, onDisk } from "./failures.js";
 import { BLOCK_BYTES, FORMAT_VERSION, segmentOfName } from "./format.js";
 import { Ledger } from "./ledger.js";
 import { EntryLoader, findMissingEntries, LedgerReplay } from "./replay.js";
@@ -26,8 +26,9 @@ export async function openLog(
   directory: string,
   options: LogOptions,
 ): Promise<{ log: WriteAheadLog; report: RecoveryReport }> {
-  const readers = await openSegments(disk, directory);
+  const readers: SegmentReader[] = [];
   try {
+    for await (const reader of openSegments(disk, directory)) readers.push(reader);
     await requireKnownVersions(readers);
     const ledger = new Ledger();
     const replay = new LedgerReplay(ledger);
@@ -68,16 +69,15 @@ export async function openLog(
   }
 }
 
-async function openSegments(disk: Disk, directory: string): Promise<SegmentReader[]> {
-  const readers: SegmentReader[] = [];
+/** One by one: the caller closes those that were opened before a failure. */
+async function* openSegments(disk: Disk, directory: string): AsyncGenerator<SegmentReader> {
   for (const name of await onDisk("list", directory, disk.list(directory))) {
     const segment = segmentOfName(name);
     if (segment === undefined) continue;
     const path = `${directory}/${name}`;
     const file = await onDisk("open", path, disk.open(path));
-    readers.push(await SegmentReader.open(file, path, segment));
+    yield await SegmentReader.open(file, path, segment).catch((error: unknown) => closeAndThrow(file, error));
   }
-  return readers;
 }
 
 async function requireKnownVersions(readers: readonly SegmentReader[]): Promise<void> {

@@ -15,13 +15,14 @@
  *     Recover from fsync Failures?", 2020: the page cache no longer says what the disk holds).
  */
 import type { SnapshotMeta } from "../../codec/raft-types.js";
+import { allEnded } from "../../core/all-ended.js";
 import { assert } from "../../core/assert.js";
 import { allocBytes } from "../../core/bytes.js";
 import type { MinikeyError } from "../../core/errors.js";
 import type { GroupId } from "../../core/ids.js";
 import type { CancelTimer } from "../../ports/clock.js";
 import type { Disk, DiskFile } from "../../ports/disk.js";
-import { diskFailed, onDisk } from "./failures.js";
+import { closeAndThrow, diskFailed, onDisk } from "./failures.js";
 import { BLOCK_BYTES, FORMAT_VERSION, roundUpToBlock, writeSegmentHeader } from "./format.js";
 import type { Ledger } from "./ledger.js";
 import { SpareSegment } from "./spare-segment.js";
@@ -109,10 +110,17 @@ export class SegmentedLog implements WriteAheadLog {
     const log = new SegmentedLog(start);
     const { opening } = log.#filling;
     assert(opening !== undefined, "a started log begins a segment");
-    await log.#switchTo(opening);
+    try {
+      await log.#switchTo(opening);
+      log.#filling.opening = undefined;
+    } catch (error) {
+      log.#fail(error);
+    }
     // The next segment's file is made in the background; here, too, a failure is the end.
-    if (log.#failure !== undefined) throw log.#failure;
-    log.#filling.opening = undefined;
+    if (log.#failure !== undefined) {
+      await log.close();
+      throw log.#failure;
+    }
     log.#started = true;
     log.#removeNeedless(log.#findFirstNeeded(log.#filling.segment));
     log.#stopIdleTimer =
@@ -212,12 +220,9 @@ export class SegmentedLog implements WriteAheadLog {
       await this.#flushAll();
     }
     await this.#removing;
-    // A failed log is closed as far as it goes: its failure has been told, and its files end with the process.
-    const closing = Promise.all([
-      this.#closeFile(),
-      this.#spare.close(),
-      this.#filling.opening?.spare.close(),
-    ]);
+    // A failed log is closed as far as it goes: its failure has been told. The program around it may go on.
+    const spares = [this.#spare, this.#filling.opening?.spare, this.#standby.opening?.spare];
+    const closing = allEnded([this.#closeFile(), ...spares.map(async (spare) => await spare?.close())]);
     if (this.#failure === undefined) await closing;
     else await closing.catch(() => undefined);
   }
@@ -398,8 +403,12 @@ export class SegmentedLog implements WriteAheadLog {
     const file = this.#file;
     const before = this.#segments.at(-1);
     if (file === undefined || before === undefined) return;
-    await onDisk("cut", before.path, file.truncate(before.usedBytes));
-    await onDisk("sync", before.path, file.sync());
+    try {
+      await onDisk("cut", before.path, file.truncate(before.usedBytes));
+      await onDisk("sync", before.path, file.sync());
+    } catch (error) {
+      await closeAndThrow(file, error);
+    }
     await onDisk("close", before.path, file.close());
   }
 

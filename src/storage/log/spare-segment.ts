@@ -9,7 +9,7 @@
  */
 import { allocBytes, type Bytes } from "../../core/bytes.js";
 import type { Disk, DiskFile } from "../../ports/disk.js";
-import { isDiskFull, onDisk } from "./failures.js";
+import { closeAndThrow, isDiskFull, onDisk } from "./failures.js";
 import { segmentName } from "./format.js";
 
 const CHUNK_BYTES = 1024 * 1024;
@@ -87,7 +87,8 @@ export class SpareSegment {
   /** Waits for what is under way, then closes the file. */
   async close(): Promise<void> {
     this.#frozen = true;
-    const file = await this.ready();
+    const file = await this.#created;
+    await this.#filling?.catch((error: unknown) => closeAndThrow(file, error));
     await onDisk("close", this.path, file.close());
   }
 
@@ -129,6 +130,6 @@ async function createDurably(
 ): Promise<DiskFile> {
   await before;
   const file = await disk.open(path, { create: true, durable: true });
-  await disk.syncDirectory(directory);
+  await disk.syncDirectory(directory).catch((error: unknown) => closeAndThrow(file, error));
   return file;
 }

@@ -20,6 +20,7 @@ import { MinikeyError } from "../../core/errors.js";
 import { type GroupId, groupId, logIndex, term } from "../../core/ids.js";
 import { type DiskFile, UNSYNCED_BYTES_MAX } from "../../ports/disk.js";
 import type { AppliedState } from "../../ports/storage-engine.js";
+import { onDisk } from "../log/failures.js";
 
 const MAGIC = latin1ToBytes("MKDBSN");
 const VERSION = 1;
@@ -155,7 +156,7 @@ export class SnapshotFileReader {
 
   async #read(sizeBytes: number): Promise<Bytes> {
     const target = allocOwnBytes(sizeBytes);
-    const read = await this.#file.read(target, this.#position);
+    const read = await onDisk("read", this.#path, this.#file.read(target, this.#position));
     this.#position += read;
     if (read < sizeBytes) throw this.corrupt("it is cut off");
     return target;

@@ -4,6 +4,7 @@ import type { GroupId } from "../../core/ids.js";
 import type { Disk } from "../../ports/disk.js";
 import type { Logger } from "../../ports/logger.js";
 import type { AppliedState } from "../../ports/storage-engine.js";
+import { onDisk } from "../log/failures.js";
 import type { ChunkStream } from "../snapshot-chunk-stream.js";
 import {
   parseSnapshotName,
@@ -29,13 +30,13 @@ export class SnapshotStore {
   /** Looks at the directory and removes what a crash left half-written. */
   static async open(disk: Disk, directory: string, logger: Logger): Promise<SnapshotStore> {
     const store = new SnapshotStore(disk, directory);
-    for (const name of await disk.list(directory)) {
+    for (const name of await onDisk("list", directory, disk.list(directory))) {
       const parsed = parseSnapshotName(name);
       if (parsed !== undefined) {
         store.#sequencesOf(parsed.group).push(parsed.sequence);
       } else if (name.endsWith(UNFINISHED_SUFFIX)) {
         logger.info("removing a snapshot that a crash cut off", { file: store.#path(name) });
-        await disk.remove(store.#path(name));
+        await onDisk("remove", store.#path(name), disk.remove(store.#path(name)));
       }
     }
     for (const sequences of store.#sequences.values()) sequences.sort((a, b) => a - b);
@@ -54,7 +55,7 @@ export class SnapshotStore {
     const sequence = this.#sequences.get(group)?.at(-1);
     if (sequence === undefined) return undefined;
     const path = this.#path(snapshotName({ group, sequence }));
-    const file = await this.#disk.open(path);
+    const file = await onDisk("open", path, this.#disk.open(path));
     try {
       return await readFile(new SnapshotFileReader(file, path), group, onChunk);
     } finally {

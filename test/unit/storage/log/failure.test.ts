@@ -62,6 +62,24 @@ async function liveWithFailure(seed: number, operation: number, code: string): P
   return true;
 }
 
+/** The files that are open on the run's present disk; one that is closed twice is a failure. */
+function watchFiles({ disk }: LogRun): string[] {
+  const paths: string[] = [];
+  const open = disk.open.bind(disk);
+  disk.open = async (path, options) => {
+    const file = await open(path, options);
+    paths.push(path);
+    let isClosed = false;
+    file.close = async () => {
+      if (isClosed) paths.push(`${path}, closed twice`);
+      else paths.splice(paths.indexOf(path), 1);
+      isClosed = true;
+    };
+    return file;
+  };
+  return paths;
+}
+
 describe("the log, when the disk refuses", () => {
   for (const code of ["EIO", "ENOSPC"]) {
     it(`tells ${code} once, at any operation, acknowledges nothing more, and loses nothing acknowledged`, async () => {
@@ -109,6 +127,21 @@ describe("the log, when the disk refuses", () => {
       });
     }
     assert.match(refused.join(), /cannot cut/);
+  });
+
+  it("leaves no file open, wherever opening fails, or a life before it is closed", async () => {
+    for (let operation = 1, isReached = true; isReached; operation += 1) {
+      const run = new LogRun(seededChance(1), SEGMENT_BYTES);
+      await run.open();
+      await run.log?.close();
+      run.restart("kill");
+      run.disk.failAt = { operation, code: "EIO" };
+      const openPaths = watchFiles(run);
+      if (await run.open().catch(() => false)) await live(run).catch(() => undefined);
+      await turn();
+      assert.deepEqual(openPaths, [], `operation ${operation}: ${run.disk.history[operation - 1]}`);
+      isReached = run.disk.operations >= operation;
+    }
   });
 
   it("takes no append after a failure, and closes", async () => {
