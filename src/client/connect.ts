@@ -3,7 +3,7 @@ import { MinikeyError } from "../core/errors.js";
 import { type ParsedUrl, parseAddressOrUrl } from "./address.js";
 import { Client } from "./client.js";
 import { FailoverChannel } from "./failover-channel.js";
-import { checkLimit } from "./limit-options.js";
+import { readLimit } from "./limit-options.js";
 import type { Password } from "./login.js";
 import { type TlsOptions, tlsConnector } from "./tls.js";
 import { type ClientWorld, systemWorld } from "./world.js";
@@ -44,8 +44,7 @@ export const DEFAULTS = {
 /**
  * A client of the cluster with nodes at `addresses` (`host:port`, or a URL: `redis://user:password@host:port/keyspace`,
  * `rediss://…` for TLS): it uses the first that answers, and the next when that one is lost. Connects with the first
- * call. Throws `BAD_REQUEST` for what is not an address, for a limit that is negative or no number, and for
- * certificates that cannot be used.
+ * call. Throws `BAD_REQUEST` for what is not an address, and for certificates that cannot be used.
  */
 export function connect(addresses: string | readonly string[], options: ConnectOptions = {}): Client {
   return new Client(openChannel(addresses, options));
@@ -71,14 +70,10 @@ export function openChannel(
       username: options.username ?? urls.username,
       password: options.password ?? urls.password,
       keyspace: options.keyspace ?? urls.keyspace,
-      timeoutMs: checkLimit("timeoutMs", options.timeoutMs ?? DEFAULTS.timeoutMs),
-      connectTimeoutMs: checkLimit(
-        "connectTimeoutMs",
-        options.connectTimeoutMs ?? DEFAULTS.connectTimeoutMs,
-        1,
-      ),
-      stallMs: checkLimit("stallMs", options.stallMs ?? DEFAULTS.stallMs),
-      pendingMax: checkLimit("pendingMax", options.pendingMax ?? DEFAULTS.pendingMax),
+      timeoutMs: readLimit("timeoutMs", options.timeoutMs, DEFAULTS.timeoutMs),
+      connectTimeoutMs: readLimit("connectTimeoutMs", options.connectTimeoutMs, DEFAULTS.connectTimeoutMs),
+      stallMs: readLimit("stallMs", options.stallMs, DEFAULTS.stallMs),
+      pendingMax: readLimit("pendingMax", options.pendingMax, DEFAULTS.pendingMax),
       session: options.session ?? DEFAULTS.session,
     },
     world ??

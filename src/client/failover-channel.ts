@@ -30,7 +30,7 @@ import {
   setsLevel,
   settingsAfter,
 } from "./connection-settings.js";
-import { readTimeoutMs } from "./limit-options.js";
+import { toLimit } from "./limit-options.js";
 import { Listening } from "./listening.js";
 import type { Password } from "./login.js";
 import { type ConnectionListener, IN_FLIGHT_MAX, NodeConnection } from "./node-connection.js";
@@ -154,14 +154,9 @@ export class FailoverChannel implements Channel {
       request.onReply(noMessagesInResp2());
       return;
     }
-    const timeoutMs = readTimeoutMs(request.timeoutMs ?? this.#options.timeoutMs);
-    if (typeof timeoutMs !== "number") {
-      request.onReply(timeoutMs);
-      return;
-    }
     this.#pending += 1;
     this.#sweepTimer.start();
-    const deadlineMs = this.#world.clock.monotonicMs() + timeoutMs;
+    const deadlineMs = this.#world.clock.monotonicMs() + this.#timeoutMsOf(request);
     this.#queue.push(new Outgoing(withOwnBytes(request), deadlineMs, this.#onAnswered));
     this.#scheduleFlush();
   }
@@ -532,8 +527,12 @@ export class FailoverChannel implements Channel {
     this.#flush();
   }
 
+  #timeoutMsOf(request: WireRequest): number {
+    return toLimit(request.timeoutMs) ?? this.#options.timeoutMs;
+  }
+
   #expire(outgoing: Outgoing): void {
-    const timeoutMs = outgoing.request.timeoutMs ?? this.#options.timeoutMs;
+    const timeoutMs = this.#timeoutMsOf(outgoing.request);
     const { lastError } = outgoing;
     // At `all`, the node has said that a majority has the write.
     const known =

@@ -1,5 +1,7 @@
 /** What the types forbid, and a program in JavaScript does all the same. */
 import assert from "node:assert/strict";
+import { once } from "node:events";
+import { type AddressInfo, createServer } from "node:net";
 import { type TestContext, test } from "node:test";
 import { connect } from "../../../src/client/connect.js";
 import { startMemoryServer } from "../../support/memory-server.js";
@@ -50,28 +52,29 @@ test("a condition or an expiry that is not understood writes nothing", async (t)
 const NO_NUMBERS = [Number.NaN, "5s", "", true, {}];
 const LIMITS = ["timeoutMs", "connectTimeoutMs", "stallMs", "pendingMax"];
 
-test("connect names a limit that is negative or no number", async (t) => {
+test("connect warns of a limit that is no number, and works with its default", async (t) => {
   const server = await startMemoryServer();
   t.after(() => server.stop());
+  const warnings = t.mock.method(process, "emitWarning", () => undefined).mock;
+  const warningsOf = async (name: string, value: unknown): Promise<string> => {
+    warnings.resetCalls();
+    const client = connect(server.address, { [name]: value });
+    await client.ping().finally(() => client.close());
+    return warnings.calls.map((call) => String(call.arguments[0])).join();
+  };
   for (const name of LIMITS) {
-    const refusal = { code: "BAD_REQUEST", message: new RegExp(`^${name}: expected a number`) };
-    for (const value of [...NO_NUMBERS, -1])
-      assert.throws(() => connect(server.address, { [name]: value }), refusal);
-    for (const value of [Number.POSITIVE_INFINITY, 2 ** 32, "60000", 60_000n, null, undefined]) {
-      const client = connect(server.address, { [name]: value });
-      t.after(() => client.close());
-      await client.ping();
-    }
+    for (const value of NO_NUMBERS)
+      assert.match(await warningsOf(name, value), new RegExp(`${name} is .*no number`));
+    for (const value of [Number.POSITIVE_INFINITY, 2 ** 32, "60000", null, undefined])
+      assert.equal(await warningsOf(name, value), "");
   }
-  assert.throws(() => connect(server.address, { connectTimeoutMs: 0 }), { code: "BAD_REQUEST" });
 });
 
-test("a call whose timeout is no number is not sent, and one whose deadline has passed is no mistake", async (t) => {
-  const client = await start(t);
-  const refusal = { code: "BAD_REQUEST", message: /^timeoutMs: expected a number/ };
+test("a call whose timeout is no number has that of its client", async (t) => {
+  const silent = createServer((socket) => socket.resume()).listen(0, "127.0.0.1");
+  await once(silent, "listening");
+  const client = connect(`127.0.0.1:${(silent.address() as AddressInfo).port}`, { timeoutMs: 50 });
+  t.after(() => client.close().then(() => silent.close()));
   for (const timeoutMs of NO_NUMBERS)
-    await assert.rejects(client.put("k", "v", { timeoutMs } as never), refusal);
-  for (const timeoutMs of [Number.POSITIVE_INFINITY, 2 ** 32, "60000", null])
-    assert.equal(await client.get("k", { timeoutMs } as never), null);
-  await client.ping({ timeoutMs: -1 }).catch((error: unknown) => assert.match(String(error), /within -1 ms/));
+    await assert.rejects(client.get("k", { timeoutMs } as never), { message: /within 50 ms/ });
 });
