@@ -325,6 +325,7 @@ function isReport(note: Readonly<Record<string, unknown>>): boolean {
     logVersion = 0,
     logVersionKnown = 0,
     logVersionUsable = 0,
+    logVersionUsed = 0,
     mapEpoch = 0,
     notifyVersion = 0,
     sizes = [],
@@ -345,6 +346,7 @@ function isReport(note: Readonly<Record<string, unknown>>): boolean {
     isTime(logVersion) &&
     isTime(logVersionKnown) &&
     isTime(logVersionUsable) &&
+    isTime(logVersionUsed) &&
     isTime(mapEpoch) &&
     isTime(notifyVersion) &&
     isListOf(sizes, isTime) &&

@@ -71,6 +71,8 @@ export interface LogVersionsHost {
 export interface VersionNews {
   /** The sender lets its clients use it. Left out while it does not or has heard no majority, and by version 0.1.0. */
   readonly logVersionUsable?: number;
+  /** Some node has done so before, though an older one has spoken since: a node that was restarted cannot know that. */
+  readonly logVersionUsed?: number;
 }
 
 interface Member {
@@ -100,6 +102,8 @@ export class LogVersions {
   readonly #told = new Map<NodeId, Told>();
   /** The latest that some node, this one included, has let its clients use. */
   #usable = 0;
+  /** The same with what others remember. That allows nothing: the older node may be there, and have yet to speak. */
+  #used = 0;
 
   constructor(host: LogVersionsHost) {
     this.#host = host;
@@ -117,7 +121,7 @@ export class LogVersions {
    */
   get inUse(): number {
     const told = this.#host.map().members.map((node) => this.#toldBy(node) ?? LOG_VERSION);
-    return Math.max(this.#usable, Math.min(...told, this.own));
+    return Math.max(this.#used, Math.min(...told, this.own));
   }
 
   /** False for the moment after this node's start in which the others have yet to say what they run. */
@@ -177,17 +181,19 @@ export class LogVersions {
       .members.every((node) => this.#canApply(node, version) || this.#isTakenToKnow(node, version));
   }
 
-  /** For this node's next report. A node that has heard no majority says nothing: those that it misses may well be older. */
+  /** For this node's next report. A node that has heard no majority calls nothing usable: those that it misses may well be older. */
   news(): VersionNews {
     const { epoch, members } = this.#host.map();
     const heard = members.filter((node) => this.#toldBy(node) !== undefined);
     const isUsable = epoch > 0 && 2 * heard.length > members.length && this.mayClientsUse(LOG_VERSION);
-    return isUsable ? { logVersionUsable: LOG_VERSION } : {};
+    if (isUsable) return { logVersionUsable: LOG_VERSION };
+    return this.unawareOf(this.#used).length > 0 ? { logVersionUsed: this.#used } : {};
   }
 
   /** Of any node's report, also of this one's. */
-  onNews({ logVersionUsable = 0 }: VersionNews): void {
+  onNews({ logVersionUsable = 0, logVersionUsed = 0 }: VersionNews): void {
     this.#usable = Math.max(this.#usable, logVersionUsable);
+    this.#used = Math.max(this.#used, logVersionUsable, logVersionUsed);
   }
 
   #canApply(node: Member, version: number): boolean {

@@ -10,7 +10,8 @@ import { until } from "./scenario.js";
 export function runFirstRelease(cluster: SimCluster, ...nodes: readonly SimNode[]): Set<NodeId> {
   const old = new Set(nodes.map(({ id }) => id));
   changeReports(cluster, old, (report) => {
-    const { logVersion: _, logVersionKnown: _known, logVersionUsable: _usable, ...rest } = report;
+    const { logVersion: _, logVersionKnown: _known, ...news } = report;
+    const { logVersionUsable: _usable, logVersionUsed: _used, ...rest } = news;
     return rest;
   });
   return old;

@@ -98,6 +98,25 @@ test("two of the first release that are gone for good are removed once the other
   assert.equal(formatsOn(first)?.inUse, LOG_VERSION);
 });
 
+test("that no node can go back outlasts restarts one by one, though the old node speaks again", async () => {
+  const { cluster } = await clusterBeforeLastUpgrade();
+  const [first, second, third] = cluster.nodes;
+  const restart = async (sim: SimNode): Promise<void> => {
+    cluster.crash(sim);
+    await cluster.start(sim);
+    await pass(cluster, 10_000);
+  };
+  cluster.crash(third);
+  await restart(first);
+  assert.equal(await ask(cluster, first, ["HSET", "hash", "field", "v"]), 1);
+  await cluster.start(third);
+  for (const sim of [first, second]) {
+    await until(cluster, "the third is known to be old", () => formatsOn(sim)?.older.length === 1);
+    await restart(sim);
+    assert.deepEqual([formatsOn(sim)?.older, formatsOn(sim)?.inUse], [[third.id], LOG_VERSION]);
+  }
+});
+
 test("a node that has just started holds the upgrade at what the cluster writes", async () => {
   const cluster = await startedCluster({ nodes: 3, partitions: 1 });
   const [first, , third] = cluster.nodes;

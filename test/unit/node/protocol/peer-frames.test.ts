@@ -148,6 +148,7 @@ test("a note that is no note is refused", () => {
     '{"kind":"report","led":[["1",2,3,[]]]}',
     '{"kind":"report","wallMs":0,"led":[],"clocks":[["n3",5]]}',
     '{"kind":"report","wallMs":0,"led":[],"logVersionUsable":"7"}',
+    '{"kind":"report","wallMs":0,"led":[],"logVersionUsed":"7"}',
     '{"kind":"report","wallMs":0,"led":[],"electing":[1,2]}',
     '{"kind":"report","wallMs":0,"led":[],"electing":[[1]]}',
     '{"kind":"rejoin"}',

@@ -103,6 +103,13 @@ test("nobody can go back once another node has taken an older one that is away f
   assert.deepEqual([versions.inUse, versions.earlier], [LOG_VERSION, [AWAY]]);
 });
 
+test("what others remember of an upgrade lets no client use more", () => {
+  const { versions } = threeNodes();
+  versions.onTold(PEER, LOG_VERSION);
+  versions.onNews({ logVersionUsed: LOG_VERSION });
+  assert.equal(versions.mayClientsUse(COLLECTIONS), false);
+});
+
 test("a node that has been alone since its start does not take those that connect for upgraded", () => {
   const { state, versions } = threeNodes();
   state.up = [];
