@@ -312,43 +312,46 @@ describe("changes of users at the same time", () => {
 });
 
 describe("the limit of all users' size", () => {
-  const MIB = 1024 * 1024;
-  const patternsOf = (mib: number): string[] =>
-    Array.from({ length: 32 * mib }, (_, i) => `~${i}:`.padEnd(MIB / 32, "x"));
-  const namesIn = (access: ClusterAccess): string => access.accounts.map(({ user }) => user.name).join();
   const TOO_LARGE = { code: "BAD_REQUEST", message: /more than 16 MiB: delete some first/ };
+  const patternOf = (kib: number): string[] => ["~".padEnd(kib * 1024, "x")];
+  const namesIn = (access: ClusterAccess): string => access.accounts.map(({ user }) => user.name).join();
+
+  /** The bulk is a field that nobody reads: as patterns it would take seconds. */
+  async function setUpWithRoom(kib: number) {
+    const parts = await setUpKnown();
+    const users = [
+      { id: 1, name: "default", rules: ["on", "nopass", ...patternOf(1)] },
+      { id: 2, name: "large", rules: [], bulk: "x".repeat((16 * 1024 - 2 - kib) * 1024) },
+    ];
+    await parts.database.users.update(() => Promise.resolve(JSON.stringify({ nextId: 3, users })));
+    return parts;
+  }
 
   it("refuses just the change that passes it, of several in one write", async () => {
-    const { access } = await setUpKnown();
+    const { access } = await setUpWithRoom(16);
     const results = await Promise.allSettled(
-      [6, 6, 6, 3].map((mib, i) => access.setUser(`u${i}`, patternsOf(mib))),
+      [6, 6, 6, 3].map((kib, i) => access.setUser(`u${i}`, patternOf(kib))),
     );
     assert.equal(results.map(({ status }) => status).join(), "fulfilled,fulfilled,rejected,fulfilled");
-    assert.equal(namesIn(access), "default,u0,u1,u3");
-    await assert.rejects(access.setUser("u3", patternsOf(5)), TOO_LARGE);
+    assert.equal(namesIn(access), "default,large,u0,u1,u3");
+    await assert.rejects(access.setUser("u3", patternOf(5)), TOO_LARGE);
     await access.setUser("u0", ["-get"]);
   });
 
   it("lets a larger document shrink step by step", async () => {
-    const { access, database } = await setUpKnown();
-    const users = [
-      { id: 1, name: "default", rules: ["on", "nopass", "~a"] },
-      { id: 2, name: "large", rules: patternsOf(17) },
-    ];
-    await database.users.update(() => Promise.resolve(JSON.stringify({ nextId: 3, users })));
+    const { access } = await setUpWithRoom(-16);
     await assert.rejects(access.makeToken("default", 60), TOO_LARGE);
-    await access.setUser("large", ["resetkeys", ...patternsOf(17).slice(1)]);
+    await access.setUser("default", ["resetkeys"]);
     assert.equal(await access.deleteUsers(["large"]), 1);
-    await access.setUser("small", patternsOf(1));
+    await access.setUser("small", patternOf(32));
     assert.equal(namesIn(access), "default,small");
   });
 
   it("holds for the users that a restore adds", async () => {
-    const { access, database } = await setUpKnown();
-    await access.setUser("present", patternsOf(9));
-    const backedUp = JSON.stringify({ nextId: 2, users: [{ id: 1, name: "saved", rules: patternsOf(9) }] });
+    const { access, database } = await setUpWithRoom(4);
+    const backedUp = JSON.stringify({ nextId: 2, users: [{ id: 1, name: "saved", rules: patternOf(9) }] });
     await assert.rejects(restoreUsers(database.users, backedUp), TOO_LARGE);
-    assert.equal(namesIn(access), "default,present");
+    assert.equal(namesIn(access), "default,large");
   });
 });
 
