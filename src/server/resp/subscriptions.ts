@@ -26,7 +26,7 @@ import type { Clock } from "../../ports/clock.js";
 import type { Logger } from "../../ports/logger.js";
 import type { Client } from "./local/services.js";
 import { InTurn } from "./replies/in-turn.js";
-import type { Confirmation, PushEncoder } from "./replies/push-encoder.js";
+import { type Confirmation, keptPush, type PushEncoder } from "./replies/push-encoder.js";
 import type { Protocol } from "./replies/resp-writer.js";
 
 const NAMES_AT_ONCE_MAX = 1_024;
@@ -304,7 +304,7 @@ export class Subscriptions implements Subscriber {
     }
     if (serial === 0 && this.#held.length === 0) client.push(bytes);
     else {
-      this.#held.push({ serial, bytes });
+      this.#held.push({ serial, bytes: keptPush(bytes) });
       this.#heldBytes += bytes.length;
     }
     return true;

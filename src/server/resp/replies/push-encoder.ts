@@ -2,11 +2,16 @@
  * What subscribers are sent, in the protocol of each. A message to many is encoded once, and its bytes are shared: they never
  * change. Source: Redis 7.0, `pubsub.c` (`addReplyPubsubMessage` and what stands beside it).
  */
-import type { Reply } from "../../../commands/reply.js";
-import { Slice } from "../../../commands/reply.js";
 import { keyReply } from "../../../commands/spec.js";
-import { type Bytes, copyBytes, type Key } from "../../../core/bytes.js";
-import type { PublishedMessage } from "../../../node/protocol/pubsub-control.js";
+import {
+  allocUnsafeBytes,
+  type Bytes,
+  copyBytes,
+  copyInto,
+  type Key,
+  writeKey,
+} from "../../../core/bytes.js";
+import type { ChannelKind, PublishedMessage } from "../../../node/protocol/pubsub-control.js";
 import { type Protocol, RespWriter } from "./resp-writer.js";
 
 const WRITER_BYTES = 1024;
@@ -21,15 +26,6 @@ export interface Confirmation {
 
 export class PushEncoder {
   readonly #writer = new RespWriter(WRITER_BYTES);
-
-  /** In RESP3 a push, in RESP2 an array. */
-  #encode(items: readonly Reply[], protocol: Protocol): Bytes {
-    const writer = this.#writer;
-    writer.clear();
-    writer.beginPush(items.length, protocol);
-    for (const item of items) writer.write(item, protocol);
-    return copyBytes(writer.bytes, 0, writer.length);
-  }
 
   /** One push for each, as `subscribe news 1`. */
   confirmations(word: string, confirmations: readonly Confirmation[], protocol: Protocol): Bytes {
@@ -53,12 +49,29 @@ export class PushEncoder {
       message.forms = forms;
     }
     const form = protocol === 3 ? "resp3" : "resp2";
-    return (forms[form] ??= this.#encode(itemsOf(message, pattern), protocol));
+    return (forms[form] ??= encodeMessage(message, pattern, protocol));
   }
 }
 
-function itemsOf({ kind, channel, bytes, start, end }: PublishedMessage, pattern: Key | undefined): Reply[] {
-  const told = [keyReply(channel), new Slice(bytes, start, end)];
-  if (pattern !== undefined) return ["pmessage", keyReply(pattern), ...told];
-  return [kind === "shard" ? "smessage" : "message", ...told];
+/** The bytes of a push, for one who keeps them beyond the turn: those of a short message would keep its whole pool alive. */
+export const keptPush = (bytes: Bytes): Bytes =>
+  bytes.length < bytes.buffer.byteLength ? copyBytes(bytes) : bytes;
+
+/** In RESP3 a push, in RESP2 an array. Without a `RespWriter`, as each message takes this way. */
+function encodeMessage(message: PublishedMessage, pattern: Key | undefined, protocol: Protocol): Bytes {
+  const { kind, channel, bytes, start, end } = message;
+  const head = `${protocol === 3 ? ">" : "*"}${openingOf(kind, pattern)}${bulk(channel)}$${end - start}\r\n`;
+  const push = allocUnsafeBytes(head.length + end - start + 2);
+  writeKey(push, 0, head);
+  copyInto(push, head.length, bytes, start, end);
+  writeKey(push, push.length - 2, "\r\n");
+  return push;
 }
+
+/** The number of items, and those before the channel. */
+function openingOf(kind: ChannelKind, pattern: Key | undefined): string {
+  if (pattern !== undefined) return `4\r\n$8\r\npmessage\r\n${bulk(pattern)}`;
+  return kind === "shard" ? "3\r\n$8\r\nsmessage\r\n" : "3\r\n$7\r\nmessage\r\n";
+}
+
+const bulk = (text: Key): string => `$${text.length}\r\n${text}\r\n`;

@@ -20,6 +20,7 @@ import { LongReply } from "./long-reply.js";
 import { OwedTasks } from "./owed-tasks.js";
 import { PendingReplies } from "./pending-replies.js";
 import { PendingReply, type ReplyQueue } from "./pending-reply.js";
+import { keptPush } from "./push-encoder.js";
 import { COPIED_PUSH_BYTES_MAX, estimateReplyBytes } from "./reply-size.js";
 import type { Protocol, RespWriter } from "./resp-writer.js";
 
@@ -204,7 +205,7 @@ export class ReplyStream implements ReplyQueue {
     if (this.isClosed || !socket.writable) return;
     if (this.#long !== undefined) {
       this.#host.outputBudget.add(bytes.length);
-      this.#heldBytes += this.#long.putBehind(bytes);
+      this.#heldBytes += this.#long.putBehind(keptPush(bytes));
     } else if (bytes.length <= COPIED_PUSH_BYTES_MAX) {
       this.#host.outputBudget.add(bytes.length);
       this.#writer().raw(bytes, 0, bytes.length);
