@@ -151,7 +151,7 @@ export class MinikeyNode implements Database {
     await this.#starting?.catch(() => undefined);
     const isIdle = () =>
       dispatch.isIdle && requests.isIdle && coordinator.isIdle && eventual.commands.pending === 0;
-    logger.info("stopping", await lastHandOver.run(isIdle));
+    logger.info("stopping", await lastHandOver.run(() => isIdle() && this.pubsub.isIdle));
     this.#ticker.stop();
     groups.reserve.stop();
     dispatch.close();

@@ -4,22 +4,25 @@
  */
 import { enablesEvents } from "../../commands/events/event-classes.js";
 import { EventLog } from "../../commands/events/event-log.js";
-import type { EventRecorder } from "../../commands/types.js";
+import type { EventRecorder, KeyEvent } from "../../commands/types.js";
 import { type Key, latin1ToBytes } from "../../core/bytes.js";
 import type { KeyspaceId } from "../../core/ids.js";
 import { numberOf } from "../cluster/map/cluster-map.js";
 import { isPublic, replacedBy } from "../cluster/map/split-map.js";
 import type { Router } from "../cluster/router.js";
 import type { EventSink } from "../protocol/event-sink.js";
-import type { PubSubControl } from "../protocol/pubsub-control.js";
+import type { MessageBatch, PublishedMessage, PubSubControl } from "../protocol/pubsub-control.js";
+
+/** What an event takes in memory beside its key. */
+const EVENT_BYTES = 64;
 
 export class EventPublisher implements EventSink {
   isOn = false;
   #classes = "";
-  readonly #pubsub: Pick<PubSubControl, "publish">;
+  readonly #pubsub: Pick<PubSubControl, "publishAll">;
   readonly #router: Pick<Router, "publicKeyspace">;
 
-  constructor(pubsub: Pick<PubSubControl, "publish">, router: Pick<Router, "publicKeyspace">) {
+  constructor(pubsub: Pick<PubSubControl, "publishAll">, router: Pick<Router, "publicKeyspace">) {
     this.#pubsub = pubsub;
     this.#router = router;
   }
@@ -40,12 +43,7 @@ export class EventPublisher implements EventSink {
 
   publish(keyspace: KeyspaceId, { events }: EventRecorder): void {
     const number = events.length === 0 ? undefined : this.#numberOf(keyspace);
-    if (number === undefined) return;
-    const [byKey, byEvent] = [this.#classes.includes("K"), this.#classes.includes("E")];
-    for (const { name, key } of events) {
-      if (byKey) this.#send(`__keyspace@${number}__:${key}`, name);
-      if (byEvent) this.#send(`__keyevent@${number}__:${name}`, key);
-    }
+    if (number !== undefined) this.#pubsub.publishAll(messagesOf(events, number, this.#classes));
   }
 
   /** Undefined for what clients cannot select: the metadata group, and a keyspace that is being restored. */
@@ -57,9 +55,24 @@ export class EventPublisher implements EventSink {
     const source = keyspace.hidden === "filling" ? replacedBy(keyspace) : undefined;
     return source === undefined ? undefined : this.#numberOf(source);
   }
+}
 
-  #send(channel: Key, message: Key): void {
-    const bytes = latin1ToBytes(message);
-    this.#pubsub.publish({ kind: "channel", channel, bytes, start: 0, end: bytes.length });
-  }
+/** For each event, that on its key's channel comes first. */
+function messagesOf(events: readonly KeyEvent[], number: number, classes: string): MessageBatch {
+  const isByKey = classes.includes("K");
+  const channels = Number(isByKey) + Number(classes.includes("E"));
+  return {
+    count: channels * events.length,
+    at: (index) => {
+      const { name, key } = events[Math.floor(index / channels)];
+      return isByKey && index % channels === 0
+        ? messageOf(`__keyspace@${number}__:${key}`, name)
+        : messageOf(`__keyevent@${number}__:${name}`, key);
+    },
+    sizeBytes: () => events.reduce((sum, { key }) => sum + EVENT_BYTES + key.length, 0),
+  };
+}
+
+function messageOf(channel: Key, text: Key): PublishedMessage {
+  return { kind: "channel", channel, bytes: latin1ToBytes(text), start: 0, end: text.length };
 }

@@ -6,6 +6,6 @@ export interface EventSink {
   /** All that a write looks at while notifications are off. */
   readonly isOn: boolean;
   newLog(): EventRecorder;
-  /** To be called once the writes that the events are about have taken effect. */
+  /** To be called once the writes that the events are about have taken effect. The log must not change any more. */
   publish(keyspace: KeyspaceId, log: EventRecorder): void;
 }

@@ -25,6 +25,15 @@ export interface PublishedMessage {
   forms?: MessageForms;
 }
 
+/** Messages that are published together. What they are made of stays as it is until all have left. */
+export interface MessageBatch {
+  readonly count: number;
+  /** Asked once for each, in their order. */
+  at(index: number): PublishedMessage;
+  /** About how much memory it keeps. */
+  sizeBytes(): number;
+}
+
 /** A client that listens, to any number of topics. */
 export interface Subscriber {
   /** `pattern`: the topic that matches; undefined when it is the channel itself. Returns whether the client gets it. */
@@ -50,10 +59,15 @@ export interface PubSubControl {
   whenAnnounced(): Promise<void> | undefined;
   /**
    * Hands a message to all subscribers of this node, and sends it on to the nodes that have more. Returns how many get it, as
-   * far as this node knows.
+   * far as this node knows. It leaves behind all that were published here before: at once, unless some of these still wait.
    */
   publish(message: PublishedMessage): number;
-  /** For a publisher that can wait: whether this turn of the event loop has had enough messages. Then `goOn` is called later. */
+  /** The same of each. Many leave over the next turns of the event loop (pubsub/backlog.ts). */
+  publishAll(batch: MessageBatch): void;
+  /**
+   * For a publisher that can wait: whether earlier messages have yet to leave, or this turn has had enough. Then `goOn` is called
+   * later, and is to ask again.
+   */
   readonly mustWait: (goOn: () => void) => boolean;
   /** How many would get a message now, as `publish` counts. */
   receiverCount(kind: ChannelKind, channel: Key): number;

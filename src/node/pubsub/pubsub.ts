@@ -9,7 +9,7 @@
  * - Only nodes that say in their reports that they know of this are told anything.
  */
 import { tooLongName } from "../../commands/pubsub.js";
-import { type Bytes, KEY_BYTES_MAX, type Key } from "../../core/bytes.js";
+import { type Bytes, copyBytes, KEY_BYTES_MAX, type Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import type { NodeId } from "../../core/ids.js";
 import { StepQueue } from "../../core/step-queue.js";
@@ -19,6 +19,7 @@ import type { Random } from "../../ports/random.js";
 import type { Transport } from "../../ports/transport.js";
 import type {
   ChannelKind,
+  MessageBatch,
   PublishedMessage,
   PubSubControl,
   Subscriber,
@@ -26,6 +27,7 @@ import type {
   TopicUse,
 } from "../protocol/pubsub-control.js";
 import { Announcement } from "./announcement.js";
+import { Backlog } from "./backlog.js";
 import { DeliveryPace } from "./delivery-pace.js";
 import { decodePubSub, encodeMessage, type TopicsFrame } from "./frames.js";
 import { Inbox } from "./inbox.js";
@@ -39,6 +41,8 @@ const KEYSPACE_CHANNEL = new RegExp(`^__keyspace@\\d{1,5}__:.{1,${KEY_BYTES_MAX}
 const OWN_TOPICS_MAX = 1_000_000;
 /** How often a loss is logged. */
 const COMPLAINT_MS = 10_000;
+/** To make a message of a batch, or to take one from another node, is as much work as so many deliveries. */
+const MESSAGE_WORK = 14;
 
 export interface PubSubHost {
   readonly clock: Pick<Clock, "after" | "monotonicMs">;
@@ -54,6 +58,7 @@ export class PubSub implements PubSubControl {
   readonly #sweeps: StepQueue;
   /** Of what is published here. The inbox has a pace of its own, so that neither starves the other. */
   readonly #pace: DeliveryPace;
+  readonly #backlog: Backlog;
   readonly #inboxPace: DeliveryPace;
   readonly #inbox: Inbox;
   #lastNumber: number | undefined;
@@ -64,6 +69,7 @@ export class PubSub implements PubSubControl {
     this.#host = host;
     this.#sweeps = new StepQueue(host.clock);
     this.#pace = new DeliveryPace(host.clock);
+    this.#backlog = new Backlog(host.clock, this.#pace, (message) => this.#send(message, MESSAGE_WORK));
     this.#inboxPace = new DeliveryPace(host.clock);
     this.#inbox = new Inbox(this.#inboxPace);
   }
@@ -104,13 +110,32 @@ export class PubSub implements PubSubControl {
   }
 
   publish(message: PublishedMessage): number {
-    const { channel } = message;
-    // Nobody can listen to it. Patterns do match the channel of a keyspace notification, which holds a whole key.
-    if (channel.length > KEY_BYTES_MAX && !KEYSPACE_CHANNEL.test(channel)) return 0;
+    if (!this.#backlog.isAhead) return this.#send(message, 0);
+    this.#backlog.add(batchOf(message));
+    return isAudible(message.channel) ? this.receiverCount(message.kind, message.channel) : 0;
+  }
+
+  publishAll(batch: MessageBatch): void {
+    if (batch.count > 0) this.#backlog.add(batch);
+  }
+
+  /** All that was published here has left. */
+  get isIdle(): boolean {
+    return this.#backlog.isEmpty;
+  }
+
+  /** `work`: what the pace counts beside the deliveries. */
+  #send(message: PublishedMessage, work: number): number {
+    if (!isAudible(message.channel)) return 0;
     let elsewhere = 0;
     let nodes: Set<NodeId> | undefined;
     const addNode = (node: NodeId) => (nodes ??= new Set()).add(node);
-    const here = this.#deliver(message, this.#pace, (topic) => (elsewhere += topic.countElsewhere(addNode)));
+    const here = this.#deliver(
+      message,
+      this.#pace,
+      work,
+      (topic) => (elsewhere += topic.countElsewhere(addNode)),
+    );
     let frame: Bytes | undefined;
     for (const link of this.#links.values()) {
       if (link.hasToldAll && nodes?.has(link.node) !== true) continue;
@@ -120,7 +145,7 @@ export class PubSub implements PubSubControl {
     return here + elsewhere;
   }
 
-  readonly mustWait = (goOn: () => void): boolean => this.#pace.mustWait(goOn);
+  readonly mustWait = (goOn: () => void): boolean => this.#backlog.mustWait(goOn);
 
   receiverCount(kind: ChannelKind, channel: Key): number {
     let receivers = 0;
@@ -259,21 +284,36 @@ export class PubSub implements PubSubControl {
   /** A frame of so many bytes has come, and with it a message or only a part of one. */
   #onMessage(link: PeerLink, message: PublishedMessage | undefined, sizeBytes: number): void {
     this.#inbox.add(() => {
-      if (message !== undefined) this.#deliver(message, this.#inboxPace);
+      if (message !== undefined) this.#deliver(message, this.#inboxPace, MESSAGE_WORK);
       if (this.#links.get(link.node) === link) link.take(sizeBytes);
     });
   }
 
   /** To the clients of this node. Returns how many get it. */
-  #deliver(message: PublishedMessage, pace: DeliveryPace, onTopic?: (topic: Topic) => void): number {
+  #deliver(
+    message: PublishedMessage,
+    pace: DeliveryPace,
+    work: number,
+    onTopic?: (topic: Topic) => void,
+  ): number {
     let receivers = 0;
     const tried = this.#table.reach(message.kind, message.channel, (topic) => {
       receivers += topic.deliver(message);
       onTopic?.(topic);
     });
-    pace.note(message.end - message.start, receivers + tried);
+    pace.note(message.end - message.start, work + receivers + tried);
     return receivers;
   }
+}
+
+/** Nobody can listen to a longer name. Patterns do match the channel of a keyspace notification, which holds a whole key. */
+const isAudible = (channel: Key): boolean =>
+  channel.length <= KEY_BYTES_MAX || KEYSPACE_CHANNEL.test(channel);
+
+/** With a copy of its bytes. */
+function batchOf({ kind, channel, bytes, start, end }: PublishedMessage): MessageBatch {
+  const copy = { kind, channel, bytes: copyBytes(bytes, start, end), start: 0, end: end - start };
+  return { count: 1, at: () => copy, sizeBytes: () => channel.length + copy.end };
 }
 
 const tooManyTopics = (): MinikeyError =>

@@ -2,7 +2,7 @@
 import type { Reply } from "../../commands/reply.js";
 import type { Args } from "../../commands/types.js";
 
-/** Each sends a message that a script has published. */
+/** Each sends messages that a script or transaction has published. */
 export type Outbox = (() => void)[];
 
 /** A command of the data that is carried out in place of the local one: later commands of the connection go on. */

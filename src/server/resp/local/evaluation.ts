@@ -102,7 +102,7 @@ export class Evaluation extends Forwarded implements ScriptRun {
     // A script's own error comes with what it did before. Any other says that it was not committed, or not for certain.
     if (reply instanceof MinikeyError && reply.code !== "SCRIPT_ERROR")
       return this.isReadOnly ? asErrorOfRead(reply) : reply;
-    for (const publication of publications) publishIn(outbox, this.#services.database.pubsub, publication);
+    publishIn(outbox, this.#services.database.pubsub, publications);
     return reply;
   }
 

@@ -18,10 +18,10 @@ import type { QueuedCommand } from "../transaction.js";
 import { describeClient } from "./client-list.js";
 import { type Evaluation, QueuedEvaluation } from "./evaluation.js";
 import { infoReply } from "./info-command.js";
-import { publishIn } from "./pubsub-commands.js";
 import { ReportBudget } from "./report-budget.js";
 import { isEvaluation, scriptsOf } from "./script-commands.js";
 import type { Client, LocalServices } from "./services.js";
+import { TransactionMessages } from "./transaction-messages.js";
 
 /** Carries out a command of the node itself; errors are replies, too. */
 export type RunLocal = (services: LocalServices, client: Client, queued: QueuedCommand) => Reply;
@@ -171,17 +171,21 @@ export class Execution {
       return this.#mayWrite ? reply : asErrorOfRead(reply);
     }
     const replies = reply as readonly Reply[];
-    return answers.map((answer) => {
+    const messages = new TransactionMessages(this.#services.database.pubsub, outbox);
+    const all = answers.map((answer) => {
       if ("make" in answer) return answer.make();
-      if ("publication" in answer)
-        return publishIn(outbox, this.#services.database.pubsub, answer.publication);
+      if ("publication" in answer) return messages.add(answer.publication);
       if ("derivation" in answer) {
         const { from, derivation } = answer;
         return derivation.answer(replies.slice(from, from + derivation.asks.length));
       }
       const own = replies[answer.at];
-      return answer.evaluation === undefined ? own : answer.evaluation.finish(own, outbox);
+      if (answer.evaluation === undefined) return own;
+      messages.flush();
+      return answer.evaluation.finish(own, outbox);
     });
+    messages.flush();
+    return all;
   }
 }
 

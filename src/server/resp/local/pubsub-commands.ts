@@ -10,6 +10,8 @@ import { ITEMS_A_QUEUED_STEP } from "../../../core/step-queue.js";
 import { countUpTo, visitWhile, type Work } from "../../../core/work.js";
 import type {
   ChannelKind,
+  MessageBatch,
+  PublishedMessage,
   PubSubControl,
   TopicKind,
   TopicUse,
@@ -39,18 +41,30 @@ const publish =
     return new InTurn(send, undefined, send, database.pubsub.mustWait);
   };
 
-/** A message of a script or transaction. Without an `outbox` it leaves at once. Returns how many clients it is for. */
+/** What a publication takes in memory beside its channel and message. */
+const PUBLICATION_BYTES = 256;
+
+/** Messages of a script or transaction. Without an `outbox` they are published at once. */
 export function publishIn(
   outbox: Outbox | undefined,
   pubsub: PubSubControl,
-  publication: Publication,
-): number {
-  const { kind, message: bytes } = publication;
-  const channel = publication.channel.latin1Slice();
-  const send = (): number => pubsub.publish({ kind, channel, bytes, start: 0, end: bytes.length });
-  if (outbox === undefined) return send();
-  outbox.push(send);
-  return pubsub.receiverCount(kind, channel);
+  publications: readonly Publication[],
+): void {
+  if (publications.length === 0) return;
+  const batch: MessageBatch = {
+    count: publications.length,
+    at: (index) => messageOf(publications[index]),
+    sizeBytes: () => publications.reduce((sum, one) => sum + sizeBytesOf(one), 0),
+  };
+  if (outbox === undefined) pubsub.publishAll(batch);
+  else outbox.push(() => pubsub.publishAll(batch));
+}
+
+const sizeBytesOf = ({ channel, message }: Publication): number =>
+  PUBLICATION_BYTES + channel.length + message.length;
+
+export function messageOf({ kind, channel, message }: Publication): PublishedMessage {
+  return { kind, channel: channel.latin1Slice(), bytes: message, start: 0, end: message.length };
 }
 
 // --- SUBSCRIBE, UNSUBSCRIBE ---

@@ -359,6 +359,18 @@ test("a burst from another node reaches many subscribers over many turns, in its
   );
 });
 
+test("a burst from another node reaches a single subscriber over many turns, too", async () => {
+  const peers = new Peers(2);
+  const [first, second] = peers.nodes;
+  const { got } = await listen(peers, second, "channel", "news");
+  second.process.turnGapMs = 50;
+  for (let i = 0; i < 10_000; i += 1) publish(first, "news", "x");
+  await peers.pass(10);
+  assert.ok(got.length < 2_000, `${got.length} messages were handed out as they came`);
+  await peers.pass(1_000);
+  assert.equal(got.length, 10_000);
+});
+
 for (const sizeBytes of [100_000, 128 * 1024]) {
   test(`no more than a window of messages of ${sizeBytes} bytes waits at a node that is slow to hand them out`, async () => {
     const peers = new Peers();

@@ -1,0 +1,123 @@
+/**
+ * Messages that are published on this node and have yet to leave, as the events of a write with many keys (docs/adr/0030).
+ *
+ * - They leave in the order in which they came, at the pace of the turns.
+ * - A short batch never adds to their number: as many of the oldest messages leave at once. So a stream of small writes
+ *   pays for its own events, and cannot outrun them.
+ * - Memory is bounded: between the oldest batch and the newest lie `BACKLOG_BYTES_MAX` at most. Beyond that the oldest leave at once.
+ */
+import { Queue } from "../../core/queue.js";
+import type { Clock } from "../../ports/clock.js";
+import type { MessageBatch, PublishedMessage } from "../protocol/pubsub-control.js";
+import type { DeliveryPace } from "./delivery-pace.js";
+
+/** As many as a full entry of the log has, with an event for each key on two channels. */
+export const SHORT_BATCH_MAX = 2_048;
+export const BACKLOG_BYTES_MAX = 64 * 1024 * 1024;
+/** What a batch takes beside its messages. */
+const BATCH_BYTES = 512;
+
+interface Queued {
+  readonly batch: MessageBatch;
+  readonly sizeBytes: number;
+  sentCount: number;
+  /** Publishers who came right behind it. */
+  readonly waiting: (() => void)[];
+}
+
+export class Backlog {
+  readonly #clock: Pick<Clock, "after">;
+  readonly #pace: DeliveryPace;
+  readonly #send: (message: PublishedMessage) => void;
+  readonly #batches = new Queue<Queued>();
+  #newest: Queued | undefined;
+  #sizeBytes = 0;
+  /** Publishers with nothing ahead of them any more. */
+  readonly #due = new Queue<() => void>();
+  /** The one of them that goes on just now. All batches have come after it. */
+  #admitted: (() => void) | undefined;
+  #isScheduled = false;
+  #isSending = false;
+
+  /** `send` tells the pace what it hands out. */
+  constructor(clock: Pick<Clock, "after">, pace: DeliveryPace, send: (message: PublishedMessage) => void) {
+    this.#clock = clock;
+    this.#pace = pace;
+    this.#send = send;
+  }
+
+  get isEmpty(): boolean {
+    return this.#newest === undefined;
+  }
+
+  /** Whether a single message that left now would overtake earlier ones. */
+  get isAhead(): boolean {
+    return !this.isEmpty && this.#admitted === undefined;
+  }
+
+  /** It has a message at least. */
+  add(batch: MessageBatch): void {
+    const isShort = batch.count <= SHORT_BATCH_MAX;
+    if (isShort && this.isEmpty) {
+      for (let i = 0; i < batch.count; i += 1) this.#send(batch.at(i));
+      return;
+    }
+    this.#append(batch);
+    // A subscriber that is disconnected for a message may still owe one of its own.
+    if (this.#isSending) return;
+    for (let i = 0; isShort && i < batch.count; i += 1) this.#sendOldest();
+    while (this.#isOverfull) this.#sendOldest();
+  }
+
+  /** As `PubSubControl.mustWait`. A publisher waits for what is here now, and not for what comes later. */
+  mustWait(goOn: () => void): boolean {
+    if (goOn === this.#admitted) return false;
+    this.#admitted = undefined;
+    if (this.#newest === undefined) return this.#pace.mustWait(goOn);
+    this.#newest.waiting.push(goOn);
+    return true;
+  }
+
+  get #isOverfull(): boolean {
+    const endsBytes = (this.#batches.peek()?.sizeBytes ?? 0) + (this.#newest?.sizeBytes ?? 0);
+    return this.#sizeBytes - endsBytes > BACKLOG_BYTES_MAX;
+  }
+
+  #append(batch: MessageBatch): void {
+    this.#newest = { batch, sizeBytes: BATCH_BYTES + batch.sizeBytes(), sentCount: 0, waiting: [] };
+    this.#batches.push(this.#newest);
+    this.#sizeBytes += this.#newest.sizeBytes;
+    this.#admitted = undefined;
+    if (!this.#isScheduled) this.#clock.after(0, this.#goOn);
+    this.#isScheduled = true;
+  }
+
+  readonly #goOn = (): void => {
+    while (!this.isEmpty || this.#due.length > 0) {
+      if (this.#pace.mustWait(this.#goOn)) return;
+      if (this.#due.length > 0) this.#admitOldest();
+      else this.#sendOldest();
+    }
+    this.#isScheduled = false;
+  };
+
+  #admitOldest(): void {
+    this.#admitted = this.#due.shift();
+    this.#admitted?.();
+    this.#admitted = undefined;
+  }
+
+  #sendOldest(): void {
+    const oldest = this.#batches.peek();
+    if (oldest === undefined) return;
+    this.#isSending = true;
+    this.#send(oldest.batch.at(oldest.sentCount));
+    this.#isSending = false;
+    oldest.sentCount += 1;
+    if (oldest.sentCount < oldest.batch.count) return;
+    this.#batches.shift();
+    if (oldest === this.#newest) this.#newest = undefined;
+    this.#sizeBytes -= oldest.sizeBytes;
+    for (const goOn of oldest.waiting) this.#due.push(goOn);
+  }
+}
