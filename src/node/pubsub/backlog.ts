@@ -72,7 +72,6 @@ export class Backlog {
   /** As `PubSubControl.mustWait`. A publisher waits for what is here now, and not for what comes later. */
   mustWait(goOn: () => void): boolean {
     if (goOn === this.#admitted) return false;
-    this.#admitted = undefined;
     if (this.#newest === undefined) return this.#pace.mustWait(goOn);
     this.#newest.waiting.push(goOn);
     return true;
