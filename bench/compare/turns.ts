@@ -56,6 +56,19 @@ async function setKeysThatExpire(client: Redis, count: number): Promise<void> {
   await sleep(leftMs);
 }
 
+/** Until a subscriber on another node has heard the last one. */
+const publishInScript: Load["run"] = (client, count, cluster) =>
+  withIoredis(cluster.node("n3").respPort, 0, async (subscriber) => {
+    await subscriber.subscribe("news");
+    const heard = new Promise<void>((resolve) => {
+      subscriber.on("message", (_channel, text) => {
+        if (Number(text) === count) resolve();
+      });
+    });
+    await client.eval("for i = 1, ARGV[1] do redis.call('PUBLISH', 'news', i) end", 0, count);
+    await heard;
+  });
+
 async function untilEmpty(client: Redis): Promise<void> {
   while ((await client.dbsize()) > 0) await sleep(100);
 }
@@ -140,6 +153,7 @@ const LOADS: readonly Load[] = [
   },
   { name: "pipelined `ZADD`s of # members, 100 each", count: 50_000, run: fillBoard },
   { name: "# keys that expire at one moment", count: 100_000, prepare: setKeysThatExpire, run: untilEmpty },
+  { name: "a script that publishes # messages", count: 100_000, run: publishInScript },
 ];
 
 /** Some of them have no replica of the key. */
