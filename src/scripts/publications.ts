@@ -28,7 +28,7 @@ export class HeldPublications {
     return true;
   }
 
-  /** With those of a script that has taken effect: they need no room, as they leave in this turn. */
+  /** With those of a script that has taken effect: they need no room, as they are handed on in this turn. */
   replace(publications: readonly Publication[]): void {
     this.take();
     if (publications.length > 0) this.#held = [...publications];
