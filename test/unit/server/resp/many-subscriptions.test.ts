@@ -2,9 +2,11 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { toArgs } from "../../../../src/commands/words.js";
+import { type Bytes, latin1ToBytes } from "../../../../src/core/bytes.js";
 import { StepQueue } from "../../../../src/core/step-queue.js";
 import type { PublishedMessage } from "../../../../src/node/protocol/pubsub-control.js";
 import { withoutConnection } from "../../../../src/server/resp/local/services.js";
+import { InTurn } from "../../../../src/server/resp/replies/in-turn.js";
 import { PushEncoder } from "../../../../src/server/resp/replies/push-encoder.js";
 import { startRespServer } from "../../../../src/server/resp/server.js";
 import { Session } from "../../../../src/server/resp/session.js";
@@ -150,6 +152,25 @@ test("a change of rights is held against the names that a long SUBSCRIBE has yet
     Array.from(subscriptions.channelUses(), ({ name }) => name),
     NAMES,
   );
+});
+
+test("a message that waits for its subscription's confirmation does not keep the pool that it lies in", () => {
+  const clock = new HandClock();
+  const { pubsub } = new MemoryDatabase({ clock, valueBytesMax: 1024 });
+  const steps = new StepQueue(clock);
+  const host = { pubsub, clock, logger: new LogRecorder(), pushes: new PushEncoder(), steps };
+  const pushed: Bytes[] = [];
+  const client = {
+    ...withoutConnection(new Session(1, "", "", 0)),
+    push: (bytes: Bytes) => pushed.push(bytes),
+  };
+  const confirming = new Subscriptions(host, client).subscribe("channel", toArgs(["SUBSCRIBE", "c"]));
+  assert(confirming instanceof InTurn);
+  pubsub.publish({ kind: "channel", channel: "c", bytes: latin1ToBytes("m"), start: 0, end: 1 });
+  confirming.run();
+  const [, message] = pushed;
+  assert.equal(message.latin1Slice(), `*3\r\n${bulk("message")}${bulk("c")}${bulk("m")}`);
+  assert.equal(message.buffer.byteLength, message.length);
 });
 
 for (const how of ["as it is", "of a client that is gone", "in transactions"]) {

@@ -1,8 +1,10 @@
 /** What a client has not taken holds no more memory than its limits count. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { LongList } from "../../../../../src/commands/reply.js";
 import { allocBytes, type Bytes, concatBytes, latin1ToBytes } from "../../../../../src/core/bytes.js";
 import type { ConnectionHost } from "../../../../../src/server/resp/connection-host.js";
+import { LongReply } from "../../../../../src/server/resp/replies/long-reply.js";
 import { OutputBudget } from "../../../../../src/server/resp/replies/output-budget.js";
 import { ReplyCopies } from "../../../../../src/server/resp/replies/reply-copies.js";
 import { type Recipient, ReplyStream } from "../../../../../src/server/resp/replies/reply-stream.js";
@@ -45,6 +47,14 @@ for (const isSecure of [false, true]) {
     assert.ok(keptBytes <= 2 * messages.join("").length, `${keptBytes} bytes are kept`);
   });
 }
+
+test("a message behind a long reply does not keep the pool that it lies in", (t) => {
+  const putBehind = t.mock.method(LongReply.prototype, "putBehind");
+  const { stream } = openUnread(new WriterPool(), false);
+  stream.reserve(2).onReply(new LongList(100_000, 100_000, () => "v"));
+  stream.push(allocBytes(LARGE_BYTES).subarray(0, 10));
+  assert.equal(putBehind.mock.calls[0].arguments[0].buffer.byteLength, 10);
+});
 
 test("where replies have piled up, all further ones had better wait, but for the one that these wait for", () => {
   const { stream, socket } = openUnread(new WriterPool(), false, 10 * LARGE_BYTES);
