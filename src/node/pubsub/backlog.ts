@@ -36,6 +36,8 @@ export class Backlog {
   readonly #due = new Queue<() => void>();
   /** The one of them that goes on just now. All batches have come after it. */
   #admitted: (() => void) | undefined;
+  /** A connection that has waited goes on just now, with the commands behind its admitted one. */
+  #isResuming = false;
   #isScheduled = false;
   #isSending = false;
 
@@ -69,10 +71,17 @@ export class Backlog {
     while (this.#isOverfull) this.#sendOldest();
   }
 
-  /** As `PubSubControl.mustWait`. A publisher waits for what is here now, and not for what comes later. */
+  /**
+   * As `PubSubControl.mustWait`. A publisher waits for what is here now, and not for what comes later. Those pipelined behind it
+   * wait only for the pace, and their messages join the backlog: else each would wait for a whole backlog of its own.
+   */
   mustWait(goOn: () => void): boolean {
     if (goOn === this.#admitted) return false;
     if (this.#newest === undefined) return this.#pace.mustWait(goOn);
+    if (this.#isResuming) {
+      this.#admitted = undefined;
+      return this.#pace.mustWait(() => this.#resume(goOn));
+    }
     this.#newest.waiting.push(goOn);
     return true;
   }
@@ -102,8 +111,14 @@ export class Backlog {
 
   #admitOldest(): void {
     this.#admitted = this.#due.shift();
-    this.#admitted?.();
+    if (this.#admitted !== undefined) this.#resume(this.#admitted);
     this.#admitted = undefined;
+  }
+
+  #resume(goOn: () => void): void {
+    this.#isResuming = true;
+    goOn();
+    this.#isResuming = false;
   }
 
   #sendOldest(): void {

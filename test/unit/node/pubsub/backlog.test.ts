@@ -119,6 +119,33 @@ test("what follows a publisher on its connection does not overtake later message
   }
 });
 
+test("pipelined publishers wait for the backlog once, also when it never empties", () => {
+  const { pubsub, heard, hear, runTurns } = newNode();
+  hear();
+  const texts = textsOf("p", 3_000);
+  let sentCount = 0;
+  // Each command waits with a callback of its own.
+  const goOns = texts.map(() => () => publishRest());
+  const publishRest = (): void => {
+    for (; sentCount < texts.length && !pubsub.mustWait(goOns[sentCount]); sentCount += 1) {
+      pubsub.publish(messageOf(texts[sentCount]));
+    }
+  };
+  pubsub.publishAll(batchOf("a", LONG));
+  publishRest();
+  const sentByTurn: number[] = [];
+  runTurns(() => {
+    if (sentByTurn.length < 20) pubsub.publishAll(batchOf("b", LONG));
+    sentByTurn.push(sentCount);
+  });
+  assert.equal(sentByTurn[20], texts.length);
+  assert.ok(sentByTurn.every((count, i) => count - (sentByTurn[i - 1] ?? 0) <= SHORT_BATCH_MAX));
+  assert.deepEqual(
+    heard.filter((text) => text.startsWith("p")),
+    texts,
+  );
+});
+
 test("a publisher that has waited does not overtake a batch of its own", () => {
   const { pubsub, heard, hear, runTurns, publishInTurn } = newNode();
   hear();
