@@ -128,9 +128,13 @@ export class MinikeyNode implements Database {
     this.#core.reconciler.announce(respAddress, httpAddress);
   }
 
-  /** Before `stop`, while clients are still answered: others lead what they can, and this node is ready no more. */
+  /**
+   * Before `stop`, while clients are still answered: others lead what they can, and this node is ready no more. Messages that
+   * wait leave now, as its own subscribers are gone by `stop`.
+   */
   async handOver(): Promise<void> {
-    await this.#cluster.lastHandOver.run();
+    await this.#cluster.lastHandOver.run(() => this.pubsub.isIdle);
+    this.pubsub.sendBacklog();
   }
 
   /** Hands leadership over, answers what is under way, makes everything durable, closes. */
@@ -152,6 +156,7 @@ export class MinikeyNode implements Database {
     const isIdle = () =>
       dispatch.isIdle && requests.isIdle && coordinator.isIdle && eventual.commands.pending === 0;
     logger.info("stopping", await lastHandOver.run(() => isIdle() && this.pubsub.isIdle));
+    this.pubsub.sendBacklog();
     this.#ticker.stop();
     groups.reserve.stop();
     dispatch.close();

@@ -86,6 +86,11 @@ export class Backlog {
     return true;
   }
 
+  /** All leave at once, however long the turn gets. */
+  sendAll(): void {
+    while (!this.isEmpty) this.#sendOldest();
+  }
+
   get #isOverfull(): boolean {
     const endsBytes = (this.#batches.peek()?.sizeBytes ?? 0) + (this.#newest?.sizeBytes ?? 0);
     return this.#sizeBytes - endsBytes > BACKLOG_BYTES_MAX;

@@ -124,6 +124,11 @@ export class PubSub implements PubSubControl {
     return this.#backlog.isEmpty;
   }
 
+  /** For a node that stops: what has yet to leave does so at once. */
+  sendBacklog(): void {
+    this.#backlog.sendAll();
+  }
+
   /** `work`: what the pace counts beside the deliveries. */
   #send(message: PublishedMessage, work: number): number {
     if (!isAudible(message.channel)) return 0;

@@ -81,12 +81,19 @@ for (const [what, first, event] of [
   });
 }
 
-test("a node that stops sends the events that wait", async () => {
-  const { cluster, sim, ask, heard } = await started();
-  assert(sim.process !== undefined);
-  sim.process.turnGapMs = 50;
-  await ask(MSET);
-  assert.ok(heard.length < KEYS.length);
-  await outcomeOf(cluster, "it has stopped", sim.node?.stop());
-  assert.equal(heard.length, KEYS.length);
-});
+for (const [when, step, turnGapMs] of [
+  ["before it lets its clients go", "handOver", 50],
+  ["before it lets its clients go, also when its turns are slow", "handOver", 400],
+  ["before it ends", "stop", 50],
+] as const) {
+  test(`a node that stops sends the events that wait ${when}`, async () => {
+    const { cluster, sim, ask, heard } = await started();
+    assert(sim.process !== undefined);
+    sim.process.turnGapMs = 50;
+    await ask(MSET);
+    assert.ok(heard.length < KEYS.length);
+    sim.process.turnGapMs = turnGapMs;
+    await outcomeOf(cluster, "it is done", sim.node?.[step]());
+    assert.equal(heard.length, KEYS.length);
+  });
+}
