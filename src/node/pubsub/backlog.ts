@@ -2,8 +2,8 @@
  * Messages that are published on this node and have yet to leave, as the events of a write with many keys (docs/adr/0030).
  *
  * - They leave in the order in which they came, at the pace of the turns.
- * - A short batch never adds to their number: as many of the oldest messages leave at once. So a stream of small writes
- *   pays for its own events, and cannot outrun them.
+ * - For each message that joins others, one of those leaves at once. So a stream of writes pays for its own events, and no more
+ *   messages wait than the longest batch had.
  * - Memory is bounded: between the oldest batch and the newest lie `BACKLOG_BYTES_MAX` at most. Beyond that the oldest leave at once.
  */
 import { Queue } from "../../core/queue.js";
@@ -32,6 +32,7 @@ export class Backlog {
   readonly #batches = new Queue<Queued>();
   #newest: Queued | undefined;
   #sizeBytes = 0;
+  #unsentCount = 0;
   /** Publishers with nothing ahead of them any more. */
   readonly #due = new Queue<() => void>();
   /** The one of them that goes on just now. All batches have come after it. */
@@ -59,15 +60,15 @@ export class Backlog {
 
   /** It has a message at least. */
   add(batch: MessageBatch): void {
-    const isShort = batch.count <= SHORT_BATCH_MAX;
-    if (isShort && this.isEmpty) {
+    if (batch.count <= SHORT_BATCH_MAX && this.isEmpty) {
       for (let i = 0; i < batch.count; i += 1) this.#send(batch.at(i));
       return;
     }
+    const dueCount = Math.min(batch.count, this.#unsentCount);
     this.#append(batch);
     // A subscriber that is disconnected for a message may still owe one of its own.
     if (this.#isSending) return;
-    for (let i = 0; isShort && i < batch.count; i += 1) this.#sendOldest();
+    for (let i = 0; i < dueCount; i += 1) this.#sendOldest();
     while (this.#isOverfull) this.#sendOldest();
   }
 
@@ -100,6 +101,7 @@ export class Backlog {
     this.#newest = { batch, sizeBytes: BATCH_BYTES + batch.sizeBytes(), sentCount: 0, waiting: [] };
     this.#batches.push(this.#newest);
     this.#sizeBytes += this.#newest.sizeBytes;
+    this.#unsentCount += batch.count;
     this.#admitted = undefined;
     if (!this.#isScheduled) this.#clock.after(0, this.#goOn);
     this.#isScheduled = true;
@@ -133,6 +135,7 @@ export class Backlog {
     this.#send(oldest.batch.at(oldest.sentCount));
     this.#isSending = false;
     oldest.sentCount += 1;
+    this.#unsentCount -= 1;
     if (oldest.sentCount < oldest.batch.count) return;
     this.#batches.shift();
     if (oldest === this.#newest) this.#newest = undefined;

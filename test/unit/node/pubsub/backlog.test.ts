@@ -168,18 +168,34 @@ test("a message that is published amid a delivery neither repeats nor overtakes 
   assert.deepEqual(heard, [...textsOf("a", LONG), "b"]);
 });
 
-test("when batches come faster than they leave, the oldest leave at once, and none is lost", () => {
+test("when batches come faster than they leave, no more messages wait than the longest had", () => {
   const { pubsub, heard, hear, runTurns } = newNode();
   hear();
-  const names = "abcdefgh".split("");
-  const waitingCounts = names.map((name, i) => {
-    pubsub.publishAll(batchOf(name, LONG, 0.4 * BACKLOG_BYTES_MAX));
-    return i + 1 - heard.length / LONG;
+  const counts = [LONG, LONG, 2 * LONG, LONG, 3 * LONG, LONG];
+  let published = 0;
+  const waitingCounts = counts.map((count, i) => {
+    pubsub.publishAll(batchOf(`${i}:`, count));
+    published += count;
+    return (published - heard.length) / LONG;
   });
-  assert.deepEqual(waitingCounts, [1, 2, 3, 4, 4, 4, 4, 4]);
+  assert.deepEqual(waitingCounts, [1, 1, 2, 2, 3, 3]);
   runTurns();
   assert.deepEqual(
     heard,
-    names.flatMap((name) => textsOf(name, LONG)),
+    counts.flatMap((count, i) => textsOf(`${i}:`, count)),
   );
+});
+
+test("when few messages take much memory, the oldest leave at once, and none is lost", () => {
+  const { pubsub, heard, hear, runTurns } = newNode();
+  hear();
+  pubsub.publishAll(batchOf("a", LONG));
+  const names = "bcdefgh".split("");
+  const waitingCounts = names.map((name, i) => {
+    pubsub.publishAll(batchOf(name, 1, 0.4 * BACKLOG_BYTES_MAX));
+    return LONG + i + 1 - heard.length;
+  });
+  assert.deepEqual(waitingCounts, [LONG, LONG, LONG, 4, 4, 4, 4]);
+  runTurns();
+  assert.deepEqual(heard, [...textsOf("a", LONG), ...names.map((name) => `${name}0`)]);
 });
