@@ -320,7 +320,7 @@ describe("the limit of all users' size", () => {
   async function setUpWithRoom(kib: number) {
     const parts = await setUpKnown();
     const users = [
-      { id: 1, name: "default", rules: ["on", "nopass", ...patternOf(1)] },
+      { id: 1, name: "default", rules: ["on", "nopass", ...patternOf(1), "resetchannels", "+@all"] },
       { id: 2, name: "large", rules: [], bulk: "x".repeat((16 * 1024 - 2 - kib) * 1024) },
     ];
     await parts.database.users.update(() => Promise.resolve(JSON.stringify({ nextId: 3, users })));
@@ -345,6 +345,19 @@ describe("the limit of all users' size", () => {
     assert.equal(await access.deleteUsers(["large"]), 1);
     await access.setUser("small", patternOf(32));
     assert.equal(namesIn(access), "default,small");
+  });
+
+  it("lets a user be locked out or get a password, though that takes more room", async () => {
+    const { access } = await setUpWithRoom(-16);
+    for (const rule of ["off", ">secret", "resetdbs", "-flushall"]) await access.setUser("default", [rule]);
+    assert.equal(access.accountOf("default")?.user.isOn, false);
+    await assert.rejects(access.setUser("default", ["off", "~more"]), TOO_LARGE);
+    await assert.rejects(access.setUser("new", ["off"]), TOO_LARGE);
+  });
+
+  it("has an end for passwords, too", async () => {
+    const { access } = await setUpWithRoom(-16 * 1024 - 16);
+    await assert.rejects(access.setUser("default", [">secret"]), TOO_LARGE);
   });
 
   it("holds for the users that a restore adds", async () => {
