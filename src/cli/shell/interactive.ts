@@ -8,7 +8,7 @@ import { MinikeyError } from "../../core/errors.js";
 import { complete } from "./complete.js";
 import { type History, isSecret } from "./history.js";
 import { writeOutput } from "./output.js";
-import { isRefusedSelect } from "./refused-select.js";
+import { isRefusedSelect, isSelect, needsKeyspace, withoutKeyspace } from "./refused-select.js";
 import { print, type ShellResult } from "./result.js";
 import type { Shell } from "./shell.js";
 
@@ -54,6 +54,8 @@ class LineLoop {
   readonly #options: InteractiveOptions;
   /** Lines that were pasted or typed while a command was on its way. */
   readonly #waiting: string[] = [];
+  /** Lines were dropped behind a refused `SELECT`. The rest of a long paste comes later, and looks like typing. */
+  #isWithoutKeyspace = false;
   #isBusy = false;
   #isClosed = false;
   #interrupt: (() => void) | undefined;
@@ -106,7 +108,7 @@ class LineLoop {
     const interrupted = new Promise<"interrupted">((resolve) => {
       this.#interrupt = (): void => resolve("interrupted");
     });
-    const done = Promise.all([this.#shell.execute(line), this.#options.history.add(line)]);
+    const done = Promise.all([this.#execute(line), this.#options.history.add(line)]);
     const result = await Promise.race([done.then(([answer]) => answer), interrupted]);
     this.#interrupt = undefined;
     if (result === "interrupted") {
@@ -115,12 +117,19 @@ class LineLoop {
     } else {
       await this.#show(result);
       if (isRefusedSelect(line, result)) this.#dropWaiting();
+      else if (isSelect(line)) this.#isWithoutKeyspace = false;
     }
+  }
+
+  async #execute(line: string): Promise<ShellResult> {
+    if (this.#isWithoutKeyspace && needsKeyspace(line)) return withoutKeyspace("a pasted line");
+    return await this.#shell.execute(line);
   }
 
   #dropWaiting(): void {
     if (this.#waiting.length === 0) return;
     this.#waiting.length = 0;
+    this.#isWithoutKeyspace = true;
     this.#print("(the lines behind it are dropped: they were meant for another keyspace)");
   }
 

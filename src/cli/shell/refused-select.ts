@@ -25,8 +25,13 @@ function commandOf(line: string): string {
   return split.words.at(0)?.toString().toUpperCase() ?? "";
 }
 
+export const isSelect = (line: string): boolean => SELECTING.has(commandOf(line));
+
+export const needsKeyspace = (line: string): boolean =>
+  !isSelect(line) && !WITHOUT_KEYSPACE.has(commandOf(line));
+
 export function isRefusedSelect(line: string, result: ShellResult): boolean {
-  return result.kind === "reply" && result.reply instanceof MinikeyError && SELECTING.has(commandOf(line));
+  return result.kind === "reply" && result.reply instanceof MinikeyError && isSelect(line);
 }
 
 /** Carries out the lines of a script: behind a refused `SELECT`, none that needs a keyspace until one is selected. */
@@ -43,9 +48,8 @@ export class SelectGuard {
   async execute(line: string): Promise<ShellResult> {
     this.#lines += 1;
     if (this.#refusedLine !== undefined) {
-      const command = commandOf(line);
-      if (SELECTING.has(command)) this.#refusedLine = undefined;
-      else if (!WITHOUT_KEYSPACE.has(command)) return withoutKeyspace(this.#refusedLine);
+      if (needsKeyspace(line)) return withoutKeyspace(`line ${this.#refusedLine}`);
+      if (isSelect(line)) this.#refusedLine = undefined;
     }
     const result = await this.#shell.execute(line);
     if (isRefusedSelect(line, result)) this.#refusedLine = this.#lines;
@@ -53,7 +57,7 @@ export class SelectGuard {
   }
 }
 
-function withoutKeyspace(refusedLine: number): ShellResult {
-  const message = `not carried out: line ${refusedLine} failed to select a keyspace; a SELECT that succeeds ends that`;
+export function withoutKeyspace(refusedLine: string): ShellResult {
+  const message = `not carried out: ${refusedLine} failed to select a keyspace; a SELECT that succeeds ends that`;
   return { kind: "reply", reply: new MinikeyError("BAD_REQUEST", message) };
 }

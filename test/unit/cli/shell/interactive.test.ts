@@ -75,13 +75,22 @@ test("a line is carried out and its reply shown; lines typed ahead follow in ord
   assert.doesNotMatch(terminal.shown, /integer/);
 });
 
-test("a refused SELECT drops the lines that were pasted behind it, and not those typed later", async (t) => {
+test("a refused SELECT drops the lines that were pasted behind it, and refuses those that come late", async (t) => {
   const terminal = await openTerminal(t, join(makeTempDir(t), "history"));
   terminal.type("select nowhere\rset a 1\r");
+  await terminal.sees("the lines behind it are dropped");
+  terminal.type("set b 1\rselect 0\rexists a b\rexit\r");
+  await terminal.ended;
+  assert.match(terminal.shown, /not carried out: .*a SELECT that succeeds.*\(integer\) 0\n/s);
+});
+
+test("a refused SELECT that was typed alone holds up nothing", async (t) => {
+  const terminal = await openTerminal(t, join(makeTempDir(t), "history"));
+  terminal.type("select nowhere\r");
   await terminal.sees("no such keyspace");
   terminal.type("exists a\rexit\r");
   await terminal.ended;
-  assert.match(terminal.shown, /the lines behind it are dropped.*\(integer\) 0\n/s);
+  assert.match(terminal.shown, /\(integer\) 0\n/);
 });
 
 test("Ctrl-C clears the line, Ctrl-D leaves", async (t) => {
