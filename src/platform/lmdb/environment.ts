@@ -47,10 +47,11 @@ export async function makeEnvironment(lmdb: LmdbModule, path: string): Promise<v
   await syncDirectory(dirname(path));
 }
 
-/** What is there without a data file is the rest of an environment, or not ours. */
+/** Rejects with `DATA_CORRUPT`: what is there without a data file is the rest of an environment, or not ours. */
 async function requireEmpty(path: string): Promise<void> {
   const other = (await readdir(path)).find((name) => name !== LOST_AND_FOUND);
-  if (other !== undefined) throw new Error(`it holds ${other}, but no ${DATA_FILE}`);
+  if (other === undefined) return;
+  throw new MinikeyError("DATA_CORRUPT", `${path} holds ${other}, but no ${DATA_FILE}`);
 }
 
 /** Rejects as a write does on a full disk. LMDB would end the process with a signal, and without a word. */

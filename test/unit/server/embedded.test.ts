@@ -88,5 +88,6 @@ test("a disk engine that has lost its data file is not made anew", async (t) => 
   const settings = settingsFor(t);
   await (await openEmbeddedNode(settings)).stop();
   rmSync(join(settings.dataDir, "disk/data.mdb"));
-  await assert.rejects(openEmbeddedNode(settings), { message: /holds lock\.mdb, but no data\.mdb/ });
+  const message = /holds lock\.mdb, but no data\.mdb; restore the directory/;
+  await assert.rejects(openEmbeddedNode(settings), { code: "DATA_CORRUPT", message });
 });
