@@ -65,14 +65,18 @@ class SystemDisk implements Disk {
 
   async removeTree(directory: string): Promise<void> {
     const names = await this.list(directory);
-    if (names.length === 0) return;
     const where = this.#resolve(directory);
-    const facts = await call<fs.Stats>((done) => fs.lstat(where, done));
-    if (facts.isSymbolicLink()) return await this.remove(directory);
+    const facts = await call<fs.Stats>((done) => fs.lstat(where, done)).catch((error: unknown) => {
+      if (isCode(error, "ENOENT")) return undefined;
+      throw error;
+    });
+    if (facts === undefined) return;
+    if (facts.isSymbolicLink()) return names.length === 0 ? undefined : await this.remove(directory);
     for (const name of names) {
       await call((done) => fs.rm(path.join(where, name), { recursive: true, force: true }, done));
     }
-    // It may be another file system, which a sync of its parent does not reach.
+    // It may be another file system, which a sync of its parent does not reach. Also when it was empty: the process that
+    // emptied it may have been killed before this.
     await syncDirectoryAt(where);
   }
 

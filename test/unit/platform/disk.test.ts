@@ -39,6 +39,15 @@ describe("the system's disk", () => {
     );
   });
 
+  it("syncs a tree that is empty already: who emptied it may have been killed before its sync", async () => {
+    fs.mkdirSync(path.join(root, "emptied"));
+    const disk = await openDisk(root);
+    const fsync = mock.method(fs, "fsync");
+    await disk.removeTree("missing");
+    await disk.removeTree("emptied");
+    assert.equal(fsync.mock.callCount(), 1);
+  });
+
   it("goes on where the system takes or gives less than it was asked", async () => {
     const { write, read } = fs;
     type Count = (error: NodeJS.ErrnoException | null, count: number) => void;
