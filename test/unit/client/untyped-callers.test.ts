@@ -59,7 +59,8 @@ test("connect warns of a limit that is no number, and works with its default", a
   const warningsOf = async (name: string, value: unknown): Promise<string> => {
     warnings.resetCalls();
     const client = connect(server.address, { [name]: value });
-    await client.ping().finally(() => client.close());
+    t.after(() => client.close());
+    await client.ping();
     return warnings.calls.map((call) => String(call.arguments[0])).join();
   };
   for (const name of LIMITS) {
