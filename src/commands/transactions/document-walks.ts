@@ -22,7 +22,7 @@ export class DocumentWalks {
 
   /** What documents add to the command's weight (weight.ts). Throws as `possibleKeys` and the view do. */
   weigh({ spec, args }: BundledCommand): number {
-    if (MOVES.has(spec.name)) this.#broughtBytes.set(args.key(2), this.#sizeOf(args.key(1)));
+    if (MOVES.has(spec.name)) this.#noteMove(args.key(1), args.key(2));
     if (spec.group !== "json" && spec.query === undefined) return 0;
     const keys = possibleKeys(spec, args);
     // Of a `JSON.MSET` each key is taken to get the same share.
@@ -34,6 +34,11 @@ export class DocumentWalks {
       if (sizeBytes > documentBytes) this.#broughtBytes.set(key, sizeBytes);
     }
     return Math.floor(walkedBytes / WALKED_BYTES_A_WEIGHT);
+  }
+
+  /** It may fail, and leave the document that is there. */
+  #noteMove(from: Key, to: Key): void {
+    this.#broughtBytes.set(to, Math.max(this.#sizeOf(from), this.#sizeOf(to)));
   }
 
   #sizeOf(key: Key): number {

@@ -369,6 +369,12 @@ test("so is one that goes through a large document again and again, a stored one
   assert.deepEqual(apply(multi(["JSON.SET", "doc", "$", '{"n":1}'])), [["OK"], false]);
   assert.deepEqual(apply(multi(["JSON.SET", "other", "$", document], ...queries)), [["OK", ...ones], false]);
   assert.deepEqual(apply(multi(["RENAME", "other", "doc"], ...queries)), [["OK", ...ones], true]);
+  const kept = [
+    ["JSON.SET", "doc", "$", document],
+    ["COPY", "none", "doc"],
+  ];
+  apply(multi(["DEL", "doc"]));
+  assert.deepEqual(apply(multi(...kept, ...queries)), [["OK", 0, ...ones], true]);
 });
 
 test("a transaction that reads more than 16 MiB is carried out at once", async () => {
