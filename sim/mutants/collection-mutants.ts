@@ -112,7 +112,7 @@ export const COLLECTION_MUTANTS: readonly Mutant[] = [
     file: "src/node/partition/store-view.ts",
     text: " || this.#hasCome(readExpiry(stored))",
     replacement: "",
-    attack: HASHES,
+    attack: { ...HASHES, seedsMax: 600 },
   },
   {
     name: "range-stays-in-index",
