@@ -233,15 +233,16 @@ test("a script that is not committed publishes nothing", async (t) => {
   const connection = connectTo(cluster, sim);
   cluster.crash(lost);
   await pass(cluster, 3_000);
-  const publish = t.mock.method(sim.node!.pubsub, "publish");
+  const onMessage = t.mock.fn(() => true);
+  assert.equal(sim.node!.pubsub.subscribe("channel", ["done"], { onMessage }), undefined);
   const script =
     "redis.call('INCR', KEYS[1]) redis.call('SET', KEYS[2], 'x') return redis.call('PUBLISH', 'done', '')";
   const run = (key: string) =>
     outcomeOf(cluster, "it is answered", connection.send(["EVAL", script, "2", A, key], 60_000));
   assert.match(String(await run(C)), /no majority/);
-  assert.equal(publish.mock.callCount(), 0);
-  assert.equal(await run(`{${A}}other`), 0);
-  assert.equal(publish.mock.callCount(), 1);
+  assert.equal(onMessage.mock.callCount(), 0);
+  assert.equal(await run(`{${A}}other`), 1);
+  assert.equal(onMessage.mock.callCount(), 1);
 });
 
 test("a round that has let others have a turn reads no further in a replica that has lost its leader meanwhile", async (t) => {
