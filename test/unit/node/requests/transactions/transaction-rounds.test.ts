@@ -234,7 +234,7 @@ test("a script that is not committed publishes nothing", async (t) => {
   cluster.crash(lost);
   await pass(cluster, 3_000);
   const onMessage = t.mock.fn(() => true);
-  assert.equal(sim.node!.pubsub.subscribe("channel", ["done"], { onMessage }), undefined);
+  await outcomeOf(cluster, "it listens", sim.node!.pubsub.subscribe("channel", ["done"], { onMessage }));
   const script =
     "redis.call('INCR', KEYS[1]) redis.call('SET', KEYS[2], 'x') return redis.call('PUBLISH', 'done', '')";
   const run = (key: string) =>
