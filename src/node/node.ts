@@ -164,8 +164,9 @@ export class MinikeyNode implements Database {
     requests.close();
     shipmentCalls.close();
     eventual.stop();
-    // Nothing that they ask for is taken any more: they end with their next step.
-    await pauseUntil(clock, () => coordinator.isIdle && eventual.isIdle, 1, HAND_OVER_MS);
+    // Nothing that they ask for is taken any more: they end with their next step. Messages for other nodes would go with the transport.
+    const isDone = () => coordinator.isIdle && eventual.isIdle && !this.pubsub.isPeerBehind;
+    await pauseUntil(clock, isDone, 1, HAND_OVER_MS);
     // Removing what was dropped writes to the log, which is closed below.
     await within(clock, HAND_OVER_MS, Promise.all([reconciler.stop(), membership.settled]));
     if (this.#isOpen) await checkpoints.now();

@@ -122,6 +122,11 @@ export class PeerLink {
 
   // --- Messages ---
 
+  /** Whether messages wait for the other, or more are under way than it would take without a word. */
+  get isBehind(): boolean {
+    return this.isUp && (this.#queueBytes > 0 || this.#untakenBytes >= TAKEN_BYTES);
+  }
+
   /** `message`: its frame, which must not change any more. False when it is given up. */
   send(message: Bytes): boolean {
     if (!this.isUp) return false;

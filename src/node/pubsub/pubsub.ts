@@ -129,6 +129,11 @@ export class PubSub implements PubSubControl {
     this.#backlog.sendAll();
   }
 
+  /** Whether another node has yet to take messages that have left the backlog. */
+  get isPeerBehind(): boolean {
+    return [...this.#links.values()].some((link) => link.isBehind);
+  }
+
   /** `work`: what the pace counts beside the deliveries. */
   #send(message: PublishedMessage, work: number): number {
     if (!isAudible(message.channel)) return 0;

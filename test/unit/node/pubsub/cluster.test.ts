@@ -73,3 +73,19 @@ test("a subscriber misses nothing but what is published while its node cannot be
   await pass(cluster, 100);
   assert.equal(heard.at(-1), "5");
 });
+
+test("a node that stops lets the others take the messages that wait for them", async () => {
+  const cluster = await startedCluster({ distanceMs: 20, partitions: 3 });
+  const [stopping, other] = cluster.nodes;
+  let heard = 0;
+  const subscribed = other.node?.pubsub.subscribe("channel", ["c"], { onMessage: () => (heard += 1) > 0 });
+  await outcomeOf(cluster, "it listens", Promise.resolve(subscribed));
+  const bytes = latin1ToBytes("m".repeat(100_000));
+  const count = 100;
+  for (let i = 0; i < count; i += 1) {
+    stopping.node?.pubsub.publish({ kind: "channel", channel: "c", bytes, start: 0, end: bytes.length });
+  }
+  await outcomeOf(cluster, "it has stopped", stopping.node?.stop());
+  await pass(cluster, 1_000);
+  assert.equal(heard, count);
+});
