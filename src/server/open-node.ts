@@ -145,6 +145,11 @@ async function lockAndOpen(settings: NodeSettings): Promise<LockedNode> {
   const disk = await openDataDirectory(settings.dataDir);
   const lock = await lockFor(settings.dataDir, disk);
   try {
+    if (lock.whyUnseen !== undefined) {
+      settings.logger.warn("a node in another container could open this data directory too, and damage it", {
+        reason: lock.whyUnseen,
+      });
+    }
     const parts = { clock: systemClock(), random: systemRandom(), disk };
     const measures = new StorageMeasures(settings.dataDir);
     const { node, storage } = await assemble(settings, { ...parts, measures });

@@ -5,6 +5,9 @@ import os from "node:os";
 import path from "node:path";
 import { afterEach, beforeEach, describe, it } from "node:test";
 import { lockDirectory } from "../../../src/platform/directory-lock.js";
+import { flock } from "../../../src/platform/flock.js";
+import { findNamespaces } from "../../../torture/machine/namespaces.js";
+import { skipWithout } from "../../support/requirement.js";
 
 const MODULE = new URL("../../../src/platform/directory-lock.js", import.meta.url).href;
 
@@ -13,12 +16,17 @@ const PROGRAM = `
   const { lockDirectory } = await import(${JSON.stringify(MODULE)});
   try {
     await lockDirectory(process.argv[1]);
+    // Who never releases the lock need not keep it.
+    for (let round = 0; round < 3; round += 1) await new Promise(setImmediate).then(() => gc());
     console.log("won");
     setInterval(() => undefined, 1000);
   } catch (error) {
     console.log(error.code + " " + error.message);
   }
 `;
+
+const namespaces = findNamespaces();
+const lackOfContainers = "reason" in namespaces ? `no namespaces: ${namespaces.reason}` : undefined;
 
 interface Contender {
   readonly process: ChildProcess;
@@ -40,8 +48,9 @@ describe("a lock on a data directory", () => {
     fs.rmSync(directory, { recursive: true });
   });
 
-  function contend(): Contender {
-    const child = spawn(process.execPath, ["--input-type=module", "-e", PROGRAM, directory], {
+  function contend(under: readonly string[] = []): Contender {
+    const [program, ...words] = [...under, process.execPath, "--expose-gc", "--input-type=module"];
+    const child = spawn(program, [...words, "-e", PROGRAM, directory], {
       stdio: ["ignore", "pipe", "inherit"],
     });
     const outcome = new Promise<string>((resolve) => {
@@ -74,6 +83,36 @@ describe("a lock on a data directory", () => {
     const second = contend();
     assert.equal(await second.outcome, "won");
     assert.equal(await contend().outcome, inUse(second.process.pid));
+  });
+
+  it("keeps apart containers that share the directory, and dies with its holder there, too", {
+    skip: skipWithout("namespaces", lackOfContainers),
+  }, async () => {
+    assert.ok("command" in namespaces);
+    const outcomes = await Promise.all([1, 2, 3].map(() => contend(namespaces.command).outcome));
+    assert.equal(outcomes.filter((outcome) => outcome === "won").length, 1, outcomes.join("; "));
+    const winner = contenders[outcomes.indexOf("won")];
+    await assert.rejects(lockDirectory(directory), {
+      code: "DATA_IN_USE",
+      message: /is in use by process \d+ in another container or on another machine$/,
+    });
+    assert.equal(fs.readFileSync(path.join(directory, "lock"), "utf8"), `${winner.process.pid}\n`);
+    winner.process.kill("SIGKILL");
+    await winner.exited;
+    await (await lockDirectory(directory)).release();
+    assert.equal(await contend(namespaces.command).outcome, "won");
+  });
+
+  it("does not take a missing or failing flock for another holder", {
+    skip: process.platform === "linux" ? false : "flock is called on Linux only",
+  }, async (t) => {
+    const descriptor = fs.openSync(path.join(directory, "lock"), "w");
+    t.after(() => fs.closeSync(descriptor));
+    const outcome = () => flock(descriptor, directory);
+    assert.deepEqual(await outcome(), { state: "unsupported", reason: "there is no program flock" });
+    const asBusyBox = "#!/bin/sh\necho 'flock: No locks available' >&2\nexit 1\n";
+    fs.writeFileSync(path.join(directory, "flock"), asBusyBox, { mode: 0o755 });
+    assert.deepEqual(await outcome(), { state: "unsupported", reason: "flock: No locks available" });
   });
 
   it("names a holder that is stopped and cannot answer", async () => {
