@@ -134,6 +134,8 @@ export class Connections {
   }
 
   #startNext(connection: Connection): void {
+    // An answer has ended the connection. Its client sends the rest again elsewhere (RFC 9112 §9.6).
+    if (!connection.socket.writable) return;
     for (let next = connection.waiting[0]; next !== undefined; next = connection.waiting[0]) {
       if (connection.writing || connection.running >= (next.safe ? connection.window.size : 1)) return;
       connection.waiting.shift();

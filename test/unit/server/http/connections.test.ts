@@ -337,6 +337,20 @@ describe("stop", () => {
     assert.equal(harness.database.contexts.length, 1);
   });
 
+  it("carries out no pipelined write behind the answer that ends the connection", async (t) => {
+    const harness = await startHarness(t);
+    harness.database.holding = true;
+    const wire = open(t, harness);
+    wire.socket.write(put("a", '{"value":1}') + put("b", '{"value":2}'));
+    await until(() => harness.database.contexts.length === 1);
+    const stopped = harness.server.stop();
+    harness.database.release();
+    await stopped;
+    await until(() => wire.closed);
+    assert.deepEqual(statuses(wire.text), ["201"]);
+    assert.equal(harness.database.contexts.length, 1);
+  });
+
   it("gives up on requests that never finish", async (t) => {
     const harness = await startHarness(t);
     harness.database.holding = true;
