@@ -49,6 +49,8 @@ export class Connections {
 
   constructor(server: Server, clock: Clock) {
     this.#clock = clock;
+    // Else Node.js ends a connection as soon as its client has closed its sending side, with the answers still to come.
+    Object.assign(server, { httpAllowHalfOpen: true });
     server.on("connection", (socket: Socket) => {
       const connection: Connection = {
         socket,

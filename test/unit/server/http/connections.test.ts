@@ -4,6 +4,7 @@ import { text as textOf } from "node:stream/consumers";
 import { describe, it, type TestContext } from "node:test";
 import * as fc from "fast-check";
 import type { MinikeyError } from "../../../../src/core/errors.js";
+import { Connections } from "../../../../src/server/http/connections.js";
 import { UnreadableRequests } from "../../../../src/server/http/unreadable-requests.js";
 import { anyCharacter } from "../../../support/any-character.js";
 import { type Answer, type Harness, startHarness, until } from "./harness.js";
@@ -137,6 +138,18 @@ describe("pipelined requests", () => {
     assert.equal((await send("GET", "/health")).status, 200);
     database.pendingRequests = 65_535;
     assert.equal((await send("GET", "/kv/k")).status, 404);
+  });
+
+  it("are all answered when the client has closed its sending side, and then the connection ends", async (t) => {
+    const harness = await startHarness(t);
+    const begun = t.mock.method(Connections.prototype, "begin").mock;
+    harness.database.holding = true;
+    const wire = open(t, harness);
+    wire.socket.end(put("a", '{"value":1}') + put("b", '{"value":2}') + get("b"));
+    await until(() => begun.calls.at(0)?.arguments[0].socket.readableEnded === true);
+    harness.database.release();
+    await until(() => wire.closed);
+    assert.deepEqual(statuses(wire.text), ["201", "201", "200"]);
   });
 
   it("do not wait for a request that was cut off", async (t) => {
