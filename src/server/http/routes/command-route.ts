@@ -127,7 +127,9 @@ async function carryOut(
   if (spec === undefined || spec.internal) throw unknownCommand(args);
   if (ABOUT_CONNECTIONS.has(spec.name)) throw needsConnection(spec.name);
   const family = familyOf(spec);
-  const context = inOrderOf(sender, (family === "write" ? writeContext : readContext)(keyspace, level));
+  // `FLUSHALL` is of no keyspace, and writes all the same.
+  const writes = family === "write" || spec.flags.includes("write");
+  const context = inOrderOf(sender, (writes ? writeContext : readContext)(keyspace, level));
   // A write is done by the time that it is answered: its reply is told, however long it is.
   const boundBytes = family === "write" || family === "other" ? undefined : bytesMax;
   if (spec.routing !== "local")

@@ -41,6 +41,13 @@ describe("POST /command", () => {
     assert.ok(write.order !== undefined && read.order === write.order && read.readLevel === "one");
   });
 
+  it("flushes all keyspaces at the level that the request names", async (t) => {
+    const { send, database } = await startHarness(t);
+    const answer = await send("POST", "/command?consistency=all", { body: { command: ["FLUSHALL"] } });
+    assert.deepEqual(answer.json(), { reply: "OK" });
+    assert.deepEqual(new Set(database.contexts.map(({ writeLevel }) => writeLevel)), new Set(["all"]));
+  });
+
   it("tells a map as pairs where the object would look like an error, or like bytes", async (t) => {
     const { send } = await startHarness(t);
     const told = async (...fields: string[]) => {
