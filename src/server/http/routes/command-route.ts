@@ -24,6 +24,7 @@ import { unknownCommand } from "../../resp/bad-requests.js";
 import type { Connections } from "../../resp/connections.js";
 import { estimateReplyBytes } from "../../resp/replies/reply-size.js";
 import { readJsonRequest } from "../bodies/body-values.js";
+import { nextTurn } from "../bodies/next-turn.js";
 import { replyJson } from "../bodies/reply-json.js";
 import { slicedBody } from "../bodies/sliced-body.js";
 import { type Exchange, throughRouter } from "../exchange.js";
@@ -46,6 +47,8 @@ import { readContext, writeContext } from "./levels.js";
 const REQUEST_BYTES_MAX = 1024 * 1024;
 /** Of all replies to a request. Only that of a write may go beyond it, and nothing is carried out behind that. */
 const REPLY_BYTES_MAX = 2 * 1024 * 1024;
+/** Commands that are answered from memory follow each other for so long; then other clients have their turn. */
+const TURN_MS = 5;
 /** Without them, the commands behind them would be carried out in another keyspace, as another user, or at another level. */
 const SETTINGS: ReadonlySet<string> = new Set(["AUTH", "CONSISTENCY", "HELLO", "RESET", "SELECT"]);
 /** They are about a connection, and a request has none that lasts. */
@@ -84,7 +87,12 @@ async function answer(
   const sender: Terms["sender"] = { isInRefusedBlock: false };
   const held = services.held.open(response);
   let leftBytes = REPLY_BYTES_MAX;
+  let turnEndMs = services.clock.monotonicMs() + TURN_MS;
   for (const words of commands) {
+    if (services.clock.monotonicMs() >= turnEndMs) {
+      await nextTurn();
+      turnEndMs = services.clock.monotonicMs() + TURN_MS;
+    }
     try {
       const reply = await carryOut(parts, request, { keyspace, level, sender, bytesMax: leftBytes }, words);
       const sizeBytes = estimateReplyBytes(reply);

@@ -4,6 +4,8 @@ import { type IncomingMessage, request, type ServerResponse } from "node:http";
 import { text as textOf } from "node:stream/consumers";
 import { describe, it } from "node:test";
 import { LongList } from "../../../../../src/commands/reply.js";
+import type { Args } from "../../../../../src/commands/types.js";
+import type { ReplySink, RequestContext } from "../../../../../src/node/protocol/database.js";
 import { systemClock } from "../../../../../src/platform/clock.js";
 import { silentLogger } from "../../../../../src/platform/logger.js";
 import { accessTo } from "../../../../../src/server/access-to.js";
@@ -46,6 +48,21 @@ describe("POST /command", () => {
     const answer = await send("POST", "/command?consistency=all", { body: { command: ["FLUSHALL"] } });
     assert.deepEqual(answer.json(), { reply: "OK" });
     assert.deepEqual(new Set(database.contexts.map(({ writeLevel }) => writeLevel)), new Set(["all"]));
+  });
+
+  it("lets others have their turn between commands that take time and wait for nothing", async (t) => {
+    const { send, database, clock } = await startHarness(t);
+    const events: string[] = [];
+    t.mock.method(database, "submit", (_args: Args, _context: RequestContext, sink: ReplySink) => {
+      if (events.length === 0) setImmediate(() => events.push("others"));
+      events.push("command");
+      clock.advance(3);
+      sink.onReply(null);
+    });
+    const commands = ["a", "b", "c"].map((key) => ["GET", key]);
+    const answer = await send("POST", "/command", { body: { commands } });
+    assert.deepEqual(answer.json(), { replies: [null, null, null] });
+    assert.deepEqual(events, ["command", "command", "others", "command"]);
   });
 
   it("tells a map as pairs where the object would look like an error, or like bytes", async (t) => {
