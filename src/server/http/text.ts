@@ -3,6 +3,7 @@
  * where in the path a key lies. Node.js hands the URL over with one character a byte.
  */
 import { isUtf8 } from "node:buffer";
+import { assert } from "../../core/assert.js";
 import { type Bytes, latin1ToBytes } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 
@@ -10,6 +11,8 @@ const PERCENT = 0x25;
 const NO_PARAMETERS: ReadonlyMap<string, string> = new Map();
 /** U+FFFD, which decoding puts where bytes are not UTF-8, and which may itself be there. */
 const REPLACEMENT_BYTES = "\u00EF\u00BF\u00BD";
+/** Decoded to find a mistake: a whole binary body would take seconds, and many times its size. */
+const PART_BYTES = 16_384;
 
 /**
  * The bytes that `encoded` stands for; `what` names it in errors (`BAD_REQUEST`): a `%` without two hexadecimal
@@ -42,6 +45,22 @@ export function percentDecode(encoded: string, what: string): Bytes {
 
 /** The offset of the first byte that is not UTF-8, in bytes that are not. */
 export function invalidUtf8At(bytes: Bytes): number {
+  for (let start = 0; ; ) {
+    const part = bytes.subarray(start, partEnd(bytes, start));
+    assert(part.length > 0, "some bytes are not UTF-8");
+    if (!isUtf8(part)) return start + invalidInPart(part);
+    start += part.length;
+  }
+}
+
+/** Not within a character, which has at most three bytes behind its first. */
+function partEnd(bytes: Bytes, start: number): number {
+  let end = start + PART_BYTES;
+  while (end < start + PART_BYTES + 3 && (bytes[end] & 0xc0) === 0x80) end += 1;
+  return end;
+}
+
+function invalidInPart(bytes: Bytes): number {
   let offset = 0;
   for (const part of bytes.utf8Slice().split("\uFFFD")) {
     offset += Buffer.byteLength(part);
