@@ -31,7 +31,8 @@ export async function readJsonObject(sent: Bytes, known: readonly string[]): Pro
   if (!isUtf8(body)) {
     throw new MinikeyError("BAD_REQUEST", `the body is not valid UTF-8 at byte ${invalidUtf8At(body)}`);
   }
-  const scanner = new JsonScanner(body);
+  // Of so many, one is unknown or given twice. A document that is sent without its `value` may have millions.
+  const scanner = new JsonScanner(body, known.length + 1);
   while (!scanner.scan(SCAN_SLICE_BYTES)) await nextTurn();
   if (scanner.rootKind !== "object") {
     const got = WITH_ARTICLE[scanner.rootKind ?? "null"];

@@ -93,10 +93,12 @@ export class JsonScanner {
   #valueStart = 0;
   #valueKind: JsonKind = "null";
   readonly #members: JsonMemberSpan[] = [];
+  readonly #membersMax: number;
 
-  /** `bytes` is valid UTF-8; it is changed in place. */
-  constructor(bytes: Bytes) {
+  /** `bytes` is valid UTF-8; it is changed in place. Members beyond `membersMax` are checked, and not noted. */
+  constructor(bytes: Bytes, membersMax = Number.POSITIVE_INFINITY) {
     this.#bytes = bytes;
+    this.#membersMax = membersMax;
   }
 
   /**
@@ -216,7 +218,8 @@ export class JsonScanner {
     }
     this.#state = "comma-or-end";
     if (this.#depth > 1 || this.#nameSpan === undefined) return;
-    this.#members.push({ name: this.#nameSpan, value: this.#span(this.#valueKind) });
+    if (this.#members.length < this.#membersMax)
+      this.#members.push({ name: this.#nameSpan, value: this.#span(this.#valueKind) });
     this.#nameSpan = undefined;
   }
 
