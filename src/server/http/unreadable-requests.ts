@@ -42,6 +42,10 @@ export class UnreadableRequests {
     else if (error.rawPacket instanceof Uint8Array && error.rawPacket[0] === TLS_HANDSHAKE) {
       this.#missingCertificate?.onHello(socket.remoteAddress);
       socket.end(HANDSHAKE_FAILURE);
-    } else socket.end(toRawResponse(fromParserError(error.code, error.reason)));
+    } else {
+      socket.end(toRawResponse(fromParserError(error.code, error.reason)));
+      // The parser would go on, and carry out what has been refused. Nor would another timeout end a silent client.
+      if (error.code === "ERR_HTTP_REQUEST_TIMEOUT") socket.destroySoon();
+    }
   }
 }

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
-import { type AddressInfo, connect, createServer, type Socket } from "node:net";
+import { once } from "node:events";
+import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
 import { text as textOf } from "node:stream/consumers";
 import { describe, it, type TestContext } from "node:test";
 import * as fc from "fast-check";
@@ -194,6 +195,25 @@ describe("bodies in pieces", () => {
     await until(() => wire.closed);
     assert.equal((await harness.send("GET", "/kv/k")).status, 404);
     assert.deepEqual(harness.errors, []);
+  });
+
+  it("that took too long store nothing when their end still comes, and keep no connection", async (t) => {
+    const { server, database } = await startHarness(t);
+    const begun = t.mock.method(Connections.prototype, "begin").mock;
+    const socket = connect({ port: server.port, host: "127.0.0.1", allowHalfOpen: true });
+    t.after(() => socket.destroy());
+    const request = put("k", '{"value":1}');
+    socket.write(request.slice(0, -3));
+    await until(() => begun.callCount() === 1);
+    const accepted = begun.calls[0].arguments[0].socket as Socket & { readonly server: Server };
+    // As Node.js does after five minutes, by a clock of its own.
+    const timeout = Object.assign(new Error("Request timeout"), { code: "ERR_HTTP_REQUEST_TIMEOUT" });
+    accepted.server.emit("clientError", timeout, accepted);
+    const [answer] = (await once(socket, "data")) as [Buffer];
+    assert.deepEqual(statuses(answer.toString()), ["408"]);
+    socket.on("error", () => socket.destroy()).write(request.slice(-3));
+    await until(() => accepted.destroyed || database.contexts.length > 0);
+    assert.equal(database.contexts.length, 0);
   });
 
   it("hold nothing once their client is gone, whether or not their turn had come", async (t) => {
