@@ -40,7 +40,7 @@ export const SET_FORM: JsonForm = {
   brackets: ["[", "]"],
   write: ({ name }, toText) => toText(name),
   *read(json, fromText) {
-    for (const text of listIn(json, SET_FORM.what)) yield { name: fromText(text) };
+    for (const text of listIn(json, SET_FORM.what, requireNoContainer)) yield { name: fromText(text) };
   },
   what: "an array of texts",
 };
@@ -60,7 +60,7 @@ export const LIST_FORM: JsonForm = {
   ...SET_FORM,
   write: ({ value }, toText) => toText(value),
   *read(json, fromText) {
-    for (const text of listIn(json, SET_FORM.what)) yield { value: fromText(text) };
+    for (const text of listIn(json, SET_FORM.what, requireNoContainer)) yield { value: fromText(text) };
   },
 };
 
@@ -69,7 +69,7 @@ export const SORTED_SET_FORM: JsonForm = {
   write: ({ name, score }, toText) => `[${toText(name)},${scoreText(score)}]`,
   *read(json, fromText) {
     const { what } = SORTED_SET_FORM;
-    for (const pair of listIn(json, what)) {
+    for (const pair of listIn(json, what, (span) => requireNoObject(span, what))) {
       if (!Array.isArray(pair) || pair.length !== 2) throw unexpected(what, pair);
       yield { name: fromText(pair[0]), score: scoreIn(pair[1]) };
     }
@@ -86,7 +86,7 @@ export const STREAM_FORM: JsonForm = {
   },
   *read(json, fromText) {
     const { what } = STREAM_FORM;
-    for (const item of listIn(json, what)) {
+    for (const item of listIn(json, what, (span) => requireNoObject(span, what))) {
       if (!Array.isArray(item) || item.length < 3 || item.length % 2 === 0) throw unexpected(what, item);
       const [id, ...texts] = item as readonly unknown[];
       if (id === "" && texts.length === 2) yield { name: fromPacked(texts[0]), value: fromPacked(texts[1]) };
@@ -122,25 +122,39 @@ const OPEN_BRACE = 0x7b;
 /** A parsed array takes several times its text on the heap, and a node reads many bodies side by side. */
 const PARSED_SLICE_BYTES = 16 * 1024;
 
+/** Refuses JSON text by its first byte. It is not parsed: megabytes of small objects would take seconds. */
+type ShapeCheck = (json: Span) => void;
+
+function requireNoContainer(json: Span): void {
+  const first = json.bytes[json.start];
+  if (first === OPEN_BRACE || first === OPEN_BRACKET) throw unexpectedText("a text", json);
+}
+
+function requireNoObject(json: Span, what: string): void {
+  if (json.bytes[json.start] === OPEN_BRACE) throw unexpectedText(what, json);
+}
+
 /** The elements of an array, which is parsed a slice at a time. */
-function* listIn(json: Span, what: string): IterableIterator<unknown> {
+function* listIn(json: Span, what: string, check: ShapeCheck): IterableIterator<unknown> {
   const { bytes, end } = json;
   let at = skipJsonSpace(bytes, json.start, end);
-  if (bytes[at] !== OPEN_BRACKET) throw unexpected(what, parse(json));
+  if (bytes[at] !== OPEN_BRACKET) throw unexpectedText(what, json);
   if (bytes[skipJsonSpace(bytes, at + 1, end)] === CLOSE_BRACKET) return;
   const scanner = new JsonTextScanner();
   do {
     const start = at + 1;
-    at = sliceEnd(scanner, { bytes, start, end });
+    at = sliceEnd(scanner, { bytes, start, end }, check);
     yield* JSON.parse(`[${bytes.utf8Slice(start, at)}]`) as readonly unknown[];
   } while (bytes[at] === COMMA);
 }
 
 /** Where the comma or bracket is that ends the first slice of these elements. */
-function sliceEnd(scanner: JsonTextScanner, { bytes, start, end }: Span): number {
+function sliceEnd(scanner: JsonTextScanner, { bytes, start, end }: Span, check: ShapeCheck): number {
   for (let at = start; ; at += 1) {
-    const elementEnd = scanner.value(bytes, skipJsonSpace(bytes, at, end), end);
+    const elementStart = skipJsonSpace(bytes, at, end);
+    const elementEnd = scanner.value(bytes, elementStart, end);
     assert(elementEnd >= 0, "the JSON text has been checked");
+    check({ bytes, start: elementStart, end: elementEnd });
     at = skipJsonSpace(bytes, elementEnd, end);
     if (bytes[at] !== COMMA || at - start >= PARSED_SLICE_BYTES) return at;
   }
@@ -150,16 +164,17 @@ function sliceEnd(scanner: JsonTextScanner, { bytes, start, end }: Span): number
 function* membersIn(json: Span, what: string): IterableIterator<readonly [name: unknown, value: unknown]> {
   const { bytes, end } = json;
   let at = skipJsonSpace(bytes, json.start, end);
-  if (bytes[at] !== OPEN_BRACE) throw unexpected(what, parse(json));
+  if (bytes[at] !== OPEN_BRACE) throw unexpectedText(what, json);
   const scanner = new JsonTextScanner();
   do {
     const start = skipJsonSpace(bytes, at + 1, end);
     if (bytes[start] !== QUOTE) return;
     const nameEnd = scanner.string(bytes, start, end);
     const valueStart = skipJsonSpace(bytes, skipJsonSpace(bytes, nameEnd, end) + 1, end);
-    const valueEnd = scanner.value(bytes, valueStart, end);
-    yield [parse({ bytes, start, end: nameEnd }), parse({ bytes, start: valueStart, end: valueEnd })];
-    at = skipJsonSpace(bytes, valueEnd, end);
+    const value = { bytes, start: valueStart, end: scanner.value(bytes, valueStart, end) };
+    requireNoContainer(value);
+    yield [parse({ bytes, start, end: nameEnd }), parse(value)];
+    at = skipJsonSpace(bytes, value.end, end);
   } while (bytes[at] === COMMA);
 }
 
@@ -189,3 +204,9 @@ const SHOWN_LENGTH_MAX = 60;
 
 const unexpected = (what: string, got: unknown): MinikeyError =>
   new MinikeyError("BAD_REQUEST", `expected ${what}, got ${shorten(JSON.stringify(got), SHOWN_LENGTH_MAX)}`);
+
+/** Of JSON text, in which a character has up to four bytes. */
+function unexpectedText(what: string, { bytes, start, end }: Span): MinikeyError {
+  const begin = bytes.utf8Slice(start, Math.min(end, start + 4 * (SHOWN_LENGTH_MAX + 1)));
+  return new MinikeyError("BAD_REQUEST", `expected ${what}, got ${shorten(begin, SHOWN_LENGTH_MAX)}`);
+}

@@ -29,3 +29,21 @@ test("slices end between elements, whatever these hold and however they are spac
     assert.throws(() => itemsFromJson("list", jsonOf(`[${space}]`), false), /without items/);
   }
 });
+
+test("a large value of the wrong shape is refused without being parsed", (t) => {
+  const object = JSON.stringify(Object.fromEntries(Array.from({ length: 5_000 }, (_, i) => [`é${i}`, i])));
+  const shown = `${object.slice(0, 60)}…`;
+  const pairs = 'an array of pairs, as ["member",1.5]';
+  const parses = t.mock.method(JSON, "parse").mock;
+  for (const [type, text, message] of [
+    ["zset", object, `expected ${pairs}, got ${shown}`],
+    ["zset", `[["a",1],${object}]`, `expected ${pairs}, got ${shown}`],
+    ["hash", `[${object}]`, `expected an object of texts, got [${object.slice(0, 59)}…`],
+    ["hash", `{"a":"b","c":${object}}`, `expected a text, got ${shown}`],
+    ["list", `["a", [${object}]]`, `expected a text, got [${object.slice(0, 59)}…`],
+    ["set", '["a",{"b":1},"c"]', 'expected a text, got {"b":1}'],
+  ] as const) {
+    assert.throws(() => itemsFromJson(type, jsonOf(text), false), { code: "BAD_REQUEST", message });
+  }
+  assert.ok(parses.calls.every((call) => call.arguments[0].length < 100));
+});
