@@ -48,6 +48,12 @@ export function parseSnapshotName(name: string): SnapshotName | undefined {
   return match === null ? undefined : { group: groupId(Number(match[1])), sequence: Number(match[2]) };
 }
 
+/** Whether it is the name that a snapshot has while it is written. */
+export function isUnfinishedSnapshot(name: string): boolean {
+  const finished = name.slice(0, -UNFINISHED_SUFFIX.length);
+  return name.endsWith(UNFINISHED_SUFFIX) && parseSnapshotName(finished) !== undefined;
+}
+
 /** Writes one file, from head to end. */
 export class SnapshotFileWriter {
   readonly #file: DiskFile;

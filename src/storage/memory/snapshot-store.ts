@@ -7,6 +7,7 @@ import type { AppliedState } from "../../ports/storage-engine.js";
 import { onDisk } from "../log/failures.js";
 import type { ChunkStream } from "../snapshot-chunk-stream.js";
 import {
+  isUnfinishedSnapshot,
   parseSnapshotName,
   SnapshotFileReader,
   SnapshotFileWriter,
@@ -34,7 +35,7 @@ export class SnapshotStore {
       const parsed = parseSnapshotName(name);
       if (parsed !== undefined) {
         store.#sequencesOf(parsed.group).push(parsed.sequence);
-      } else if (name.endsWith(UNFINISHED_SUFFIX)) {
+      } else if (isUnfinishedSnapshot(name)) {
         logger.info("removing a snapshot that a crash cut off", { file: store.#path(name) });
         await onDisk("remove", store.#path(name), disk.remove(store.#path(name)));
       }
