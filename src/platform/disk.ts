@@ -15,7 +15,12 @@ export const LOST_AND_FOUND = "lost+found";
 /** Opens a data directory, and makes it (durably) when it is missing. */
 export async function openDisk(directory: string): Promise<Disk> {
   const root = path.resolve(directory);
-  await makeDirectory(root);
+  try {
+    await makeDirectory(root);
+  } catch (error) {
+    if (isCode(error, "ENOENT")) await refuseDanglingLink(root, directory);
+    throw error;
+  }
   return new SystemDisk(root);
 }
 
@@ -48,9 +53,14 @@ class SystemDisk implements Disk {
       const names = await call<string[]>((done) => fs.readdir(this.#resolve(directory), done));
       return names.filter((name) => name !== LOST_AND_FOUND).sort();
     } catch (error) {
-      if (isCode(error, "ENOENT")) return [];
-      throw error;
+      if (!isCode(error, "ENOENT")) throw error;
+      await refuseDanglingLink(this.#resolve(directory), directory);
+      return [];
     }
+  }
+
+  linkTarget(file: string): Promise<string | undefined> {
+    return linkTargetAt(this.#resolve(file));
   }
 
   async rename(from: string, to: string): Promise<void> {
@@ -71,7 +81,9 @@ class SystemDisk implements Disk {
       throw error;
     });
     if (facts === undefined) return;
-    if (facts.isSymbolicLink()) return names.length === 0 ? undefined : await this.remove(directory);
+    if (facts.isSymbolicLink()) {
+      throw Object.assign(new Error(`ENOTDIR: ${directory} is a link`), { code: "ENOTDIR" });
+    }
     for (const name of names) {
       await call((done) => fs.rm(path.join(where, name), { recursive: true, force: true }, done));
     }
@@ -190,6 +202,24 @@ function dropBytes(parts: readonly Uint8Array[], count: number): Uint8Array[] {
 function requireProgress(count: number): number {
   if (count > 0) return count;
   throw Object.assign(new Error("EIO: the system wrote nothing"), { code: "EIO" });
+}
+
+async function linkTargetAt(where: string): Promise<string | undefined> {
+  try {
+    const facts = await call<fs.Stats>((done) => fs.lstat(where, done));
+    return facts.isSymbolicLink() ? await call<string>((done) => fs.readlink(where, done)) : undefined;
+  } catch (error) {
+    if (isCode(error, "ENOENT")) return undefined;
+    throw error;
+  }
+}
+
+/** For a path that has given `ENOENT`: the system says the same of a missing directory and of a link to one. */
+async function refuseDanglingLink(where: string, name: string): Promise<void> {
+  const target = await linkTargetAt(where);
+  if (target === undefined) return;
+  const message = `${name} is a link to ${target}, which is not there: mount its disk, or correct the link`;
+  throw Object.assign(new Error(message), { code: "ENOENT" });
 }
 
 /** Makes a directory with its parents, and each new name durable. */

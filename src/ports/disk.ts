@@ -16,13 +16,18 @@ export interface Disk {
    * disk instead of two. When it fails, what was written is as undefined as after a failed `sync`.
    */
   open(path: string, options?: OpenOptions): Promise<DiskFile>;
-  /** Names in a directory, sorted, without the file system's own `lost+found`; empty when it does not exist. */
+  /**
+   * Names in a directory, sorted, without the file system's own `lost+found`; empty when it does not exist. A dangling
+   * symbolic link rejects with `ENOENT`.
+   */
   list(directory: string): Promise<string[]>;
+  /** Where a symbolic link leads, dangling or not; undefined for what is none. A disk without links leaves it out. */
+  linkTarget?(path: string): Promise<string | undefined>;
   rename(from: string, to: string): Promise<void>;
   remove(path: string): Promise<void>;
   /**
-   * Removes all that `list` shows of a directory, of a link only the link; nothing when it shows none. The directory
-   * itself may stay: a disk may be mounted there.
+   * Removes all that `list` shows of a directory. The directory itself may stay: a disk may be mounted there. A symbolic
+   * link rejects with `ENOTDIR`: what it leads to may be another's.
    */
   removeTree(directory: string): Promise<void>;
   syncDirectory(directory: string): Promise<void>;

@@ -44,15 +44,14 @@ import type { Logger } from "../ports/logger.js";
 import type { Random } from "../ports/random.js";
 import type { Transport } from "../ports/transport.js";
 import { onDisk } from "../storage/log/failures.js";
+import { findDataFiles, removeDataFiles, requireLinkTargets, requireRemovable } from "./data-files.js";
 import { CLUSTER_FILE, IDENTITY_FILE } from "./directory-files.js";
 
 /** What the directory holds, beside its lock and the identity. */
-export const LOG_DIRECTORY = "wal";
-export const DISK_DIRECTORY = "disk";
-export const MEMORY_DIRECTORY = "memory";
+export { DISK_DIRECTORY, LOG_DIRECTORY, MEMORY_DIRECTORY } from "./data-files.js";
+
 /** Characters of a list of names that an error shows. */
 const SHOWN_LENGTH_MAX = 100;
-const DATA_DIRECTORIES = [LOG_DIRECTORY, DISK_DIRECTORY, MEMORY_DIRECTORY];
 
 export interface DirectorySettings {
   /** As the user says; undefined when he does not: the directory knows it, or the cluster gives one. */
@@ -94,6 +93,7 @@ const FIRST_ID: NodeId = nodeId("n1");
  */
 export async function prepareDirectory(settings: DirectorySettings): Promise<PreparedDirectory> {
   const { disk, logger, rebuild } = settings;
+  await requireLinkTargets(disk);
   const stored = await readOwnIdentity(settings);
   const newcomer = newcomerOf(settings, stored);
   if (newcomer !== undefined) return await enterCluster(settings, newcomer);
@@ -275,10 +275,9 @@ async function readOwnIdentity(settings: DirectorySettings): Promise<Identity | 
 
 /** What has no identity any more may be all that there is of a cluster: it is not taken for a new node's. */
 async function requireNoData(disk: Disk): Promise<void> {
-  for (const directory of DATA_DIRECTORIES) {
-    if ((await onDisk("list", directory, disk.list(directory))).length === 0) continue;
-    throw new MinikeyError("DATA_CORRUPT", `identity.json is missing, but there is data in ${directory}`);
-  }
+  const directory = await findDataFiles(disk);
+  if (directory === undefined) return;
+  throw new MinikeyError("DATA_CORRUPT", `identity.json is missing, but there is data in ${directory}`);
 }
 
 /** Who starts a node where `minikey cluster` keeps its nodes looks for their data, and would find an empty database. */
@@ -342,6 +341,8 @@ async function rebuildDirectory(
   found: Identity | undefined,
 ): Promise<Identity> {
   const { clock, logger, transportOf } = settings;
+  // Once the cluster has agreed, there is no way back to the data here.
+  await requireRemovable(settings.disk);
   const { clusterId = "", memberNumber = 0 } = found ?? {};
   const fresh = newIdentity({ ...settings, id: found?.nodeId ?? settings.id }, clusterId);
   const { nodeId: id, disk } = fresh;
@@ -365,7 +366,7 @@ async function emptyDirectory({ disk }: DirectorySettings, identity: Identity): 
 }
 
 async function removeData(disk: Disk): Promise<void> {
-  for (const directory of DATA_DIRECTORIES) await onDisk("empty", directory, disk.removeTree(directory));
+  await removeDataFiles(disk);
   await onDisk("remove", "the file outdated", removeOutdatedMark(disk));
   await onDisk("sync", "the data directory", disk.syncDirectory(""));
 }

@@ -48,6 +48,16 @@ describe("the system's disk", () => {
     assert.equal(fsync.mock.callCount(), 1);
   });
 
+  it("removes neither a link nor what it leads to as a tree, and takes no dangling one for empty", async () => {
+    fs.mkdirSync(path.join(root, "target/kept"), { recursive: true });
+    fs.symlinkSync("target", path.join(root, "link"));
+    fs.symlinkSync("gone", path.join(root, "dangling"));
+    const disk = await openDisk(root);
+    await assert.rejects(disk.removeTree("link"), { code: "ENOTDIR" });
+    assert.deepEqual(await disk.list("link"), ["kept"]);
+    await assert.rejects(disk.list("dangling"), { code: "ENOENT", message: /dangling is a link to gone/ });
+  });
+
   it("goes on where the system takes or gives less than it was asked", async () => {
     const { write, read } = fs;
     type Count = (error: NodeJS.ErrnoException | null, count: number) => void;
