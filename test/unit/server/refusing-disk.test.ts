@@ -1,11 +1,12 @@
 /** A start on a disk that refuses says which file, and what to do. */
 import assert from "node:assert/strict";
-import { mkdirSync } from "node:fs";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
+import { startNode } from "../../../src/client/start-node.js";
 import { openDisk } from "../../../src/platform/disk.js";
 import { silentLogger } from "../../../src/platform/logger.js";
-import type { Disk } from "../../../src/ports/disk.js";
+import type { Disk, DiskFile } from "../../../src/ports/disk.js";
 import { type EmbeddedSettings, openEmbeddedNode } from "../../../src/server/embedded.js";
 import { makeTempDir } from "../../support/temp-dir.js";
 
@@ -36,6 +37,40 @@ for (const [age, method, path, code, message] of CASES) {
     await assert.rejects(openEmbeddedNode(settings), { code: "DISK_FAILED", message });
     mock.restore();
     await (await openEmbeddedNode(settings)).stop();
+  });
+}
+
+/** A stopped node with a snapshot in `memory`, and one that a crash has cut off. */
+async function leaveSnapshots(settings: EmbeddedSettings): Promise<void> {
+  const node = await startNode({ dataDir: settings.dataDir, partitions: 1 });
+  await node.client().createKeyspace("cache", { storage: "memory", partitions: 1 });
+  await node.client().keyspace("cache").put("key", "value");
+  await node.stop();
+  writeFileSync(join(settings.dataDir, "memory/7.1.snapshot.tmp"), "");
+}
+
+for (const action of ["open", "read", "remove"] as const) {
+  test(`a disk that refuses to ${action} a snapshot of the memory engine is DISK_FAILED, and loses no key`, async (t) => {
+    const settings = settingsFor(t);
+    await leaveSnapshots(settings);
+    const refuse = () => Promise.reject(Object.assign(new Error("EIO: refused"), { code: "EIO" }));
+    const disks = Object.getPrototypeOf(await openDisk(settings.dataDir)) as Disk;
+    const method = action === "remove" ? "remove" : "open";
+    const original: (...args: [string]) => Promise<unknown> = Reflect.get(disks, method);
+    const { mock } = t.mock.method(disks, method, async function (this: Disk, ...args: [string]) {
+      if (!args[0].startsWith("memory/")) return await original.apply(this, args);
+      if (action !== "read") return await refuse();
+      return Object.assign((await original.apply(this, args)) as DiskFile, { read: refuse });
+    });
+    const message = new RegExp(`cannot ${action} memory/\\d+\\.\\d+\\.snapshot.*: EIO.*check the disk`);
+    await assert.rejects(openEmbeddedNode(settings), { code: "DISK_FAILED", message });
+    mock.restore();
+    const node = await startNode({ dataDir: settings.dataDir });
+    try {
+      assert.equal(await node.client().keyspace("cache").get("key"), "value");
+    } finally {
+      await node.stop();
+    }
   });
 }
 
