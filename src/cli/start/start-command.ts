@@ -9,6 +9,7 @@ import { reportFailure } from "../failure.js";
 import { onNpmGone } from "../npm-parent.js";
 import { onStopSignals } from "../stop-signals.js";
 import { tuneCollector } from "./collector.js";
+import { endProcess } from "./end-process.js";
 
 export interface StartFlags {
   readonly stopWithParent?: boolean;
@@ -81,6 +82,8 @@ class Lifetime {
     note(why);
     // Nothing is lost by ending while still starting: nothing has been answered since the last stop.
     if (this.#server === undefined) process.exit(0);
-    this.#server.stop().then(() => process.exit(0), exitWith);
+    const onHanging = () =>
+      note("the node has stopped, but a file system does not answer: ending by SIGTERM");
+    this.#server.stop().then(() => endProcess(onHanging), exitWith);
   }
 }

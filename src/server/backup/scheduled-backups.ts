@@ -5,6 +5,7 @@
 import { readdir, stat, unlink } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import { MinikeyError } from "../../core/errors.js";
+import { within } from "../../core/within.js";
 import type { BackupControl, BackupReading } from "../../node/protocol/backup-control.js";
 import type { Database } from "../../node/protocol/database.js";
 import type { CancelTimer, Clock } from "../../ports/clock.js";
@@ -37,12 +38,18 @@ const NAME = /^minikey-\d{8}T\d{6}Z\.backup$/;
 const PART_NAME = /^\.minikey-\d{8}T\d{6}Z\.backup\.[0-9a-f]+\.part$/;
 /** Another node may still write one: it waits under three minutes for a piece. The rest is for clocks that differ. */
 const PART_OLD_MS = 15 * 60_000;
+/** A call to a file system cannot be cancelled, and one to NFS without its server never returns. */
+const STOP_WAIT_MS = 2_000;
 
 export class ScheduledBackups {
   readonly #parts: ScheduledBackupsParts;
   #cancel: CancelTimer | undefined;
   #running: Promise<void> | undefined;
+  /** What the backup under way holds of the cluster's data. */
+  #reading: BackupReading | undefined;
   #isStopped = false;
+  /** The node has stopped without waiting for the backup under way. */
+  #isAbandoned = false;
   /** Ends what waits for other nodes: a node that stops does not wait for them. */
   #onStop: () => void = () => undefined;
 
@@ -54,12 +61,19 @@ export class ScheduledBackups {
     this.#cancel = this.#parts.clock.every(LOOK_MS, () => this.#look());
   }
 
-  /** Resolves when nothing is written any more. */
+  /** Resolves when nothing is written any more, or after `STOP_WAIT_MS`. The database is left alone from then on. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     this.#cancel?.();
     this.#onStop();
-    await this.#running;
+    if (this.#running === undefined || this.#isAbandoned) return;
+    const { clock, database, logger } = this.#parts;
+    const ending = this.#running.then(() => true);
+    if ((await within(clock, STOP_WAIT_MS, ending)) === true) return;
+    this.#isAbandoned = true;
+    this.#reading?.close();
+    const directory = scheduleIn(database.backups.schedule)?.directory;
+    logger.warn("stops without waiting for a backup: its directory may hang", { directory });
   }
 
   #look(): void {
@@ -83,7 +97,9 @@ export class ScheduledBackups {
       if (this.#isStopped) return;
       const last = { ...(await this.#write(directory)), node };
       // A backup takes long: what is to be kept may have changed since it began.
-      const current = await noteResult(database.backups.schedule, schedule, { last });
+      const current = this.#isAbandoned
+        ? undefined
+        : await noteResult(database.backups.schedule, schedule, { last });
       if (current !== undefined) await this.#prune(current, last);
       logger.info("a backup is taken", last);
     } catch (error) {
@@ -102,6 +118,7 @@ export class ScheduledBackups {
     const pruneFailure = await removeOld(own.file, keep);
     if (pruneFailure === undefined) return;
     logger.warn("cannot remove old backups", { directory, error: pruneFailure });
+    if (this.#isAbandoned) return;
     // Without a majority only the log has it, until the next backup.
     await notePruneFailure(database.backups.schedule, own.file, pruneFailure).catch(() => undefined);
   }
@@ -122,7 +139,7 @@ export class ScheduledBackups {
   /** Rejects as soon as this is stopped. */
   async #untilStop<T>(work: Promise<T>): Promise<T> {
     return await new Promise((resolve, reject) => {
-      this.#onStop = () => reject(new MinikeyError("STOPPING", "the node is stopping"));
+      this.#onStop = () => reject(stopping());
       if (this.#isStopped) this.#onStop();
       work.then(resolve, reject);
     });
@@ -133,6 +150,7 @@ export class ScheduledBackups {
     const closeLate = (late: BackupReading) => (this.#isStopped ? late.close() : undefined);
     taking.then(closeLate, () => undefined);
     const reading = await this.#untilStop(taking);
+    this.#reading = reading;
     const { takenAtMs } = reading.manifest;
     const stamp = new Date(takenAtMs).toISOString().replaceAll(/[-:]|\.\d+/g, "");
     const path = join(directory, `minikey-${stamp}.backup`);
@@ -141,7 +159,11 @@ export class ScheduledBackups {
       const output = await NewFile.create(path);
       try {
         const file = new BackupFileWriter(reading);
-        const next = async () => await this.#untilStop(file.next());
+        const next = async () => {
+          // A directory may answer long after the stop, when the reading is closed.
+          if (this.#isStopped) throw stopping();
+          return await this.#untilStop(file.next());
+        };
         for (let piece = await next(); piece !== undefined; piece = await next()) {
           await output.write(piece);
           sizeBytes += piece.length;
@@ -152,10 +174,13 @@ export class ScheduledBackups {
         await output.discard();
       }
     } finally {
+      this.#reading = undefined;
       reading.close();
     }
   }
 }
+
+const stopping = (): MinikeyError => new MinikeyError("STOPPING", "the node is stopping");
 
 /** When the next one is to be taken. A time more than an interval ahead is that of a wrong clock, and is not waited for. */
 export function dueMs({ everySeconds, last, failure }: BackupSchedule, nowMs: number): number {

@@ -1,5 +1,7 @@
 import assert from "node:assert/strict";
 import { mkdirSync, readdirSync, utimesSync, writeFileSync } from "node:fs";
+import files from "node:fs/promises";
+import { syncBuiltinESMExports } from "node:module";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { MinikeyError } from "../../../../src/core/errors.js";
@@ -307,4 +309,70 @@ test("an old backup that cannot be removed is named, keeps no other, and fails n
   const { last, failure } = scheduleIn(schedule) ?? assert.fail();
   assert.equal(failure, undefined);
   assert.match(String(last?.pruneFailure), /unlink .*minikey-2020/);
+});
+
+/** The first call of `method` waits until it is released. */
+function hangAt(t: TestContext, method: "readdir" | "open" | "link") {
+  const hang = { isReached: false, release: (): void => undefined };
+  const original = files[method] as (...args: unknown[]) => Promise<unknown>;
+  const { mock } = t.mock.method(files, method, async (...args: unknown[]) => {
+    mock.restore();
+    syncBuiltinESMExports();
+    hang.isReached = true;
+    await new Promise<void>((resolve) => {
+      hang.release = resolve;
+    });
+    return await original(...args);
+  });
+  syncBuiltinESMExports();
+  return hang;
+}
+
+/** A node that is told to stop while its backup waits in `method`. */
+async function stopDuring(t: TestContext, method: Parameters<typeof hangAt>[1]) {
+  const { directory, schedule } = await scheduleWith(t, [2020, 2021]);
+  const takenAtMs = Date.UTC(2026, 0, 1);
+  const close = t.mock.fn();
+  const take = async () => ({ manifest: { ...EMPTY, takenAtMs }, next: async () => undefined, close });
+  const clock = new HandClock();
+  const status = () => new MemoryDatabase({ clock }).status();
+  const database = { backups: { schedule, isKeeper: true, take }, nowMs: () => takenAtMs, status };
+  const [warn, info, onStopped] = [t.mock.fn(), t.mock.fn(), t.mock.fn()];
+  const runner = new ScheduledBackups({ database, clock, logger: { ...silentLogger, warn, info } });
+  const hang = hangAt(t, method);
+  runner.start();
+  clock.advance(1_000);
+  await waitFor("the directory hangs", () => hang.isReached);
+  runner.stop().then(onStopped, assert.ifError);
+  const untilStopped = () => waitFor("the stop is over", () => onStopped.mock.callCount() > 0);
+  return { directory, schedule, clock, hang, close, warn, info, untilStopped };
+}
+
+for (const method of ["readdir", "open", "link"] as const) {
+  test(`a node that stops gives up a backup whose directory hangs at ${method}, and lets go of its data`, async (t) => {
+    const { clock, close, warn, untilStopped } = await stopDuring(t, method);
+    clock.advance(2_000);
+    await untilStopped();
+    assert.match(String(warn.mock.calls[0].arguments[0]), /stops without waiting for a backup/);
+    assert.equal(close.mock.callCount() > 0, method !== "readdir");
+  });
+}
+
+test("a directory that answers after the stop gets its file, and the stopped node is left alone", async (t) => {
+  const { directory, schedule, clock, hang, info, untilStopped } = await stopDuring(t, "link");
+  clock.advance(2_000);
+  await untilStopped();
+  hang.release();
+  await waitFor("the backup is over", () => info.mock.callCount() > 0);
+  assert.deepEqual(readdirSync(directory).toSorted(), [2020, 2021, 2026].map(nameOf));
+  assert.equal(scheduleIn(schedule)?.last, undefined);
+});
+
+test("a node that stops waits for a directory that is only slow, and leaves no unfinished file", async (t) => {
+  const { directory, clock, hang, warn, untilStopped } = await stopDuring(t, "open");
+  clock.advance(1_999);
+  hang.release();
+  await untilStopped();
+  assert.deepEqual(readdirSync(directory).toSorted(), [2020, 2021].map(nameOf));
+  assert.deepEqual([warn.mock.callCount(), clock.pendingTimers], [0, 0]);
 });
