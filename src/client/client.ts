@@ -10,6 +10,7 @@ import type { ValueType } from "../core/value-types.js";
 import type { Clock } from "../ports/clock.js";
 import { textOf } from "./command-kinds.js";
 import { restoreFastStrings } from "./fast-strings.js";
+import { type NumberOption, nameRefusedNumber } from "./refused-numbers.js";
 import { checkSubscription, requestOf } from "./request.js";
 import {
   expectArray,
@@ -106,6 +107,13 @@ function checkKeyList(keys: readonly KeyInput[] | KeyInput): void {
     throw new MinikeyError("BAD_REQUEST", "expected a list of keys, got one key");
 }
 
+function numbersOf({ ttlMs, onlyIf }: PutOptions): NumberOption[] {
+  const numbers: NumberOption[] = ttlMs === undefined ? [] : [{ name: "ttlMs", given: ttlMs }];
+  if (typeof onlyIf === "object" && onlyIf !== null)
+    numbers.push({ name: "onlyIf.version", given: onlyIf.version });
+  return numbers;
+}
+
 export class Client {
   readonly #channel: Channel;
   readonly #clock: Pick<Clock, "wallMs">;
@@ -136,7 +144,7 @@ export class Client {
       if (!(error instanceof MinikeyError)) throw error;
       if (CONDITION_FAILED.has(error.code)) return false;
       const isOldNode = error.code === "NOT_AN_INTEGER" && options.ttlMs !== undefined;
-      if (!isOldNode || nowMs !== undefined) throw error;
+      if (!isOldNode || nowMs !== undefined) throw nameRefusedNumber(error, numbersOf(options));
       // Version 0.1.0 takes no time to live of a document, but the moment: by this machine's clock.
       return await this.#put(key, value, options, this.#clock.wallMs());
     }
@@ -243,7 +251,10 @@ export class Client {
 
   /** Deletes the key `ttlMs` from now; false when there is no such key. */
   async expire(key: KeyInput, ttlMs: number, options: WriteOptions = {}): Promise<boolean> {
-    return expectNumber(await this.#write(["PEXPIRE", key, ttlMs], options)) === 1;
+    const reply = await this.#write(["PEXPIRE", key, ttlMs], options).catch((error: unknown) => {
+      throw nameRefusedNumber(error, [{ name: "ttlMs", given: ttlMs }]);
+    });
+    return expectNumber(reply) === 1;
   }
 
   /** Takes the expiry away; false when there was none. */
@@ -279,10 +290,14 @@ export class Client {
   ): AsyncGenerator<Key, void, undefined> {
     const match = options.match ?? (options.prefix === undefined ? undefined : globOfPrefix(options.prefix));
     const filter = match === undefined ? [] : ["MATCH", match];
+    const pageSize = options.pageSize ?? 100;
+    const onRefused = (error: unknown): never => {
+      throw nameRefusedNumber(error, [{ name: "pageSize", given: pageSize }]);
+    };
     let cursor = "0";
     do {
-      const args = ["SCAN", cursor, ...filter, "COUNT", options.pageSize ?? 100];
-      const [next, keys] = expectArray(await this.#read(args, options));
+      const args = ["SCAN", cursor, ...filter, "COUNT", pageSize];
+      const [next, keys] = expectArray(await this.#read(args, options).catch(onRefused));
       cursor = expectText(next);
       for (const key of expectArray(keys)) yield toKey(key);
     } while (cursor !== "0");

@@ -49,6 +49,45 @@ test("a condition or an expiry that is not understood writes nothing", async (t)
     assert.equal(await client.set("other", "v", options as never), true);
 });
 
+test("a number that is refused is named by its option, under the code of the refusal", async (t) => {
+  const client = await start(t);
+  await client.put("k", "kept");
+  const calls = {
+    text: (ttlMs: never) => client.put("k", "v", { ttlMs }),
+    document: (ttlMs: never) => client.put("k", {}, { ttlMs }),
+    version: (version: never) => client.put("k", "v", { onlyIf: { version } }),
+    expire: (ttlMs: never) => client.expire("k", ttlMs),
+    scan: (pageSize: never) => client.scan({ pageSize }).next(),
+  };
+  for (const [call, given, code, message] of [
+    ["text", 1.5, "NOT_AN_INTEGER", "ttlMs: expected a whole number, got 1.5"],
+    ["text", true, "BAD_REQUEST", "ttlMs: expected a whole number, got true"],
+    ["text", 2 ** 53 - 1, "BAD_REQUEST", "ttlMs: 9007199254740991 is out of range"],
+    ["document", "5s", "NOT_AN_INTEGER", "ttlMs: expected a whole number, got '5s'"],
+    ["version", undefined, "BAD_REQUEST", "onlyIf.version: expected a whole number, got undefined"],
+    ["expire", Number.NaN, "NOT_AN_INTEGER", "ttlMs: expected a whole number, got NaN"],
+    ["expire", 1e21, "NOT_AN_INTEGER", "ttlMs: 1e+21 is out of range"],
+    ["scan", 0, "SYNTAX", "pageSize: expected more than 0, got 0"],
+    ["scan", Number.POSITIVE_INFINITY, "NOT_AN_INTEGER", "pageSize: expected a whole number, got Infinity"],
+  ] as const) {
+    await assert.rejects(calls[call](given as never), { code, message, outcome: "not-applied" });
+  }
+  assert.deepEqual([await client.get("k"), await client.ttl("k")], ["kept", Number.POSITIVE_INFINITY]);
+});
+
+test("a number that nodes take is not refused, nor blamed for another mistake", async (t) => {
+  const client = await start(t);
+  // The fraction is lost when the time of day is added.
+  const almostWhole = 60_000.000_000_01;
+  for (const ttlMs of ["60000", 60_000n, almostWhole] as never[]) {
+    assert.equal(await client.put("k", {}, { ttlMs }), true);
+    await assert.rejects(client.put("k", [Number.NaN], { ttlMs }), { message: /\[0\] is NaN/ });
+  }
+  const options = { ttlMs: 60_000, onlyIf: { version: 1.5 } };
+  await assert.rejects(client.put("k", "v", options), { message: /^onlyIf\.version: / });
+  assert.equal((await client.scan({ pageSize: "5" as never }).next()).value, "k");
+});
+
 const NO_NUMBERS = [Number.NaN, "5s", "", true, {}];
 const LIMITS = ["timeoutMs", "connectTimeoutMs", "stallMs", "pendingMax"];
 
