@@ -1,10 +1,12 @@
 /** A directory of scheduled backups that does not answer, as one on NFS whose server is gone. */
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
-import { writeFileSync } from "node:fs";
+import { execFileSync, spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { test } from "node:test";
+import { type TestContext, test } from "node:test";
 import { withCluster } from "../support/cluster.js";
+import { packageRoot } from "../support/repository.js";
 import { runMinikey } from "../support/run-minikey.js";
 import { makeTempDir } from "../support/temp-dir.js";
 import { waitFor } from "../support/wait.js";
@@ -21,12 +23,17 @@ const hangIn = (directory: string): string => `
   require("node:module").syncBuiltinESMExports();
 `;
 
-test("SIGTERM ends a node whose scheduled backup hangs", async (t) => {
+/** A directory, and the environment of a process whose backups hang in it. */
+function makeHanging(t: TestContext) {
   const directory = makeTempDir(t);
   execFileSync("mkfifo", [join(directory, "fifo")]);
   const preload = join(directory, "hang.cjs");
   writeFileSync(preload, hangIn(directory));
-  const environment = { NODE_OPTIONS: `--require ${JSON.stringify(preload)}` };
+  return { directory, environment: { NODE_OPTIONS: `--require ${JSON.stringify(preload)}` } };
+}
+
+test("SIGTERM ends a node whose scheduled backup hangs", async (t) => {
+  const { directory, environment } = makeHanging(t);
   await withCluster({ nodes: 1, partitions: 1, environment }, async (cluster) => {
     const node = cluster.node("n1");
     const schedule = ["backup", directory, "--every", "1h", "--connect", cluster.addresses[0]];
@@ -35,4 +42,36 @@ test("SIGTERM ends a node whose scheduled backup hangs", async (t) => {
     assert.deepEqual(await cluster.stop("n1"), { code: null, signal: "SIGTERM" });
     assert.match(node.lifeLog, /stops without waiting for a backup.*has stopped, but a file system/s);
   });
+});
+
+const MEMBER_PROGRAM = `
+  import { startNode } from "minikeydb";
+  const node = await startNode({ id: "n1", dataDir: "data", partitions: 1 });
+  process.on("SIGTERM", () => node.stop().then(() => console.log("stopped")));
+  await node.client().command("BACKUP", "SCHEDULE", process.cwd(), 3600, 2);
+`;
+
+test("a program gets past the stop of its member whose scheduled backup hangs", async (t) => {
+  const { directory, environment } = makeHanging(t);
+  mkdirSync(join(directory, "node_modules"));
+  symlinkSync(packageRoot, join(directory, "node_modules/minikeydb"));
+  const program = spawn(process.execPath, ["--input-type=module", "-e", MEMBER_PROGRAM], {
+    cwd: directory,
+    env: { ...process.env, ...environment },
+  });
+  const ended = once(program, "close");
+  let said = "";
+  for (const stream of [program.stdout, program.stderr]) {
+    stream.on("data", (chunk: Buffer) => {
+      said += chunk.toString();
+    });
+  }
+  try {
+    await waitFor("the backup hangs", () => said.includes("the directory hangs"));
+    program.kill("SIGTERM");
+    await waitFor("the stop has resolved", () => said.includes("stopped"));
+  } finally {
+    program.kill("SIGKILL");
+    await ended;
+  }
 });

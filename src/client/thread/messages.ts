@@ -22,6 +22,8 @@ export type ToThread =
 
 export type FromThread =
   | { readonly kind: "started" }
+  /** All is durable, and the directory is free; the thread ends. */
+  | { readonly kind: "stopped" }
   | { readonly kind: "log"; readonly line: LogLine }
   /** The node cannot start, or go on; the thread ends. */
   | { readonly kind: "failed"; readonly error: SentError };

@@ -39,6 +39,11 @@ function fail(error: unknown): void {
   process.exit(1);
 }
 
+function onStopped(): void {
+  send({ kind: "stopped" });
+  process.exit(0);
+}
+
 process.on("uncaughtException", fail);
 
 let server: RunningServer | undefined;
@@ -52,7 +57,7 @@ port.on("message", (message: ToThread) => {
       untakenLines -= message.lines;
       break;
     case "stop":
-      server?.stop().then(() => process.exit(0), fail);
+      server?.stop().then(onStopped, fail);
       break;
     case "exit":
       process.exit(0);

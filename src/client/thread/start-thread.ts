@@ -37,6 +37,8 @@ export interface ThreadOptions {
 
 /** How long `stop` waits for answers to what clients have asked: as long as the node for its own. */
 const LAST_ANSWERS_MS = 1_000;
+/** A thread cannot end before its calls to file systems, and that of a backup to NFS without its server never does. */
+const THREAD_END_MS = 2_000;
 /** Lines of the log are reported as taken in steps of this. */
 const LINES_A_REPORT = 100;
 
@@ -56,6 +58,7 @@ class NodeThread {
   readonly #connections: SharedConnections;
   #onStarted!: () => void;
   #onNotStarted!: (error: Error) => void;
+  #onNodeStopped: () => void = () => undefined;
   #state: "starting" | "running" | "stopping" = "starting";
   /** Why it has ended, or will. */
   #failure: Error | undefined;
@@ -108,8 +111,12 @@ class NodeThread {
     if (this.#failure !== undefined) return await this.#exited;
     this.#state = "stopping";
     await within(this.#clock, LAST_ANSWERS_MS, this.#connections.close(nodeStopping()));
+    const nodeStopped = new Promise<void>((resolve) => {
+      this.#onNodeStopped = resolve;
+    });
     this.#send({ kind: "stop" });
-    await this.#exited;
+    await Promise.race([nodeStopped, this.#exited]);
+    await within(this.#clock, THREAD_END_MS, this.#exited);
     if (this.#failure !== undefined) throw this.#failure;
   }
 
@@ -122,6 +129,9 @@ class NodeThread {
       case "started":
         this.#state = "running";
         this.#onStarted();
+        break;
+      case "stopped":
+        this.#onNodeStopped();
         break;
       case "log":
         this.#countLine();
