@@ -32,9 +32,8 @@ export function tlsConnector(wanted: true | TlsOptions): ClientWorld["connect"] 
     socket.setNoDelay(true).setKeepAlive(true);
     socket.on("secureConnect", () => events.onConnected());
     socket.on("error", (error: NodeJS.ErrnoException) => {
-      const code = error.code ?? "";
       // Node.js sets it when it does not trust the certificate, whatever the reason.
-      const isUntrusted = Boolean(socket.authorizationError) || code in REFUSALS;
+      const isUntrusted = Boolean(socket.authorizationError) || codeOf(error) in REFUSALS;
       events.onLost(tlsReasonOf(error), isUntrusted);
     });
     return linkOver(socket, events);
@@ -43,8 +42,13 @@ export function tlsConnector(wanted: true | TlsOptions): ClientWorld["connect"] 
 
 /** As `reasonOf`, also for what is wrong with a certificate. */
 export function tlsReasonOf(error: NodeJS.ErrnoException): string {
-  const code = error.code === "EPROTO" ? opensslCodeIn(error.message) : (error.code ?? "");
+  const code = codeOf(error);
   return REFUSALS[code] ?? REASONS[code] ?? reasonOf(error);
+}
+
+/** From OpenSSL 3.2 on, the alerts of `SSLV3` are called those of `SSL/TLS`. */
+function codeOf({ code = "", message }: NodeJS.ErrnoException): string {
+  return (code === "EPROTO" ? opensslCodeIn(message) : code).replace("SSL/TLS_ALERT", "SSLV3_ALERT");
 }
 
 /** A failed write has the reason in its message alone: `…:SSL routines:function:wrong version number:…`. */
