@@ -5,8 +5,8 @@
  * n of the output belongs to line n of the input; the exit status is 1 when there was any, or when something
  * that was asked for is not there.
  */
-import { createInterface } from "node:readline";
 import type { Readable, Writable } from "node:stream";
+import { readLines } from "../input-lines.js";
 import { writeOutput } from "./output.js";
 import { SelectGuard } from "./refused-select.js";
 import { type Form, print, type ShellResult } from "./result.js";
@@ -29,7 +29,7 @@ export async function runLines(shell: Shell, input: Readable, output: BatchOutpu
   const form: Form = { to: "pipe", json: output.json };
   const guard = new SelectGuard(shell);
   let exitStatus = 0;
-  for await (const line of createInterface({ input, crlfDelay: Number.POSITIVE_INFINITY })) {
+  for await (const line of readLines(input)) {
     const result = await guard.execute(line);
     if (result.kind === "exit") break;
     if (await write(result, form, output)) exitStatus = 1;

@@ -1,5 +1,4 @@
 /** `minikey user list|set|remove|token`, by the command `ACL` of any node: what one is told, all know. */
-import { createInterface } from "node:readline";
 import Table from "cli-table3";
 import { requestOf } from "../../client/request.js";
 import { expectArray, expectNumber, expectText } from "../../client/values.js";
@@ -7,6 +6,7 @@ import type { Argument, WireReply } from "../../client/wire.js";
 import { askPassword } from "../ask-password.js";
 import { type EndpointFlags, readEndpoints } from "../endpoints.js";
 import { ExitError, usageError } from "../failure.js";
+import { readLines } from "../input-lines.js";
 import { type Account, readAccount } from "./account.js";
 
 export interface UserFlags extends EndpointFlags {
@@ -52,7 +52,7 @@ export async function setUser(name: string, rules: readonly string[], flags: Set
 /** Typed twice at a terminal; else the first line of standard input. */
 async function askNewPassword(name: string): Promise<string> {
   if (!process.stdin.isTTY) {
-    for await (const line of createInterface({ input: process.stdin })) if (line !== "") return line;
+    for await (const line of readLines(process.stdin)) if (line !== "") return line;
     throw usageError("--new-password: standard input has none");
   }
   const password = await askPassword(`New password of ${name}: `);

@@ -256,10 +256,8 @@ interface Printed {
 function capture(): Printed {
   const stdout = new PassThrough();
   const stderr = new PassThrough();
-  const texts = (): { out: string; err: string } => ({
-    out: String(stdout.read() ?? ""),
-    err: String(stderr.read() ?? ""),
-  });
+  const take = (stream: PassThrough): string => String(stream.read(stream.readableLength) ?? "");
+  const texts = (): { out: string; err: string } => ({ out: take(stdout), err: take(stderr) });
   return { stdout, stderr, texts };
 }
 
@@ -352,6 +350,14 @@ test("piped lines are answered in order; an error is a result and the status is 
     printed.texts().out,
     "OK\n2\n(error) ERR unknown command 'nope', with args beginning with: \n2\n",
   );
+});
+
+test("a piped value with Unicode's line separator is one value", async () => {
+  const shell = await openShell((await startServer()).address);
+  const printed = capture();
+  const input = Readable.from(['SET a "1\u2028FLUSHDB\u20292"\nSTRLEN a\n']);
+  assert.equal(await runLines(shell, input, { ...printed, json: false }), 0);
+  assert.equal(printed.texts().out, "OK\n15\n");
 });
 
 test("Tab completes commands in the case typed, and key names by their prefix, quoted where needed", async () => {
