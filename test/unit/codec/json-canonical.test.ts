@@ -4,6 +4,7 @@ import * as fc from "fast-check";
 import { canonicalJson } from "../../../src/codec/json-canonical.js";
 import { JsonTextScanner } from "../../../src/codec/json-text.js";
 import { asBytes, utf8ToBytes } from "../../../src/core/bytes.js";
+import { parseJson } from "../../support/parse-json.js";
 
 /** A document as text has it: an object is a list of fields, whose names may come twice. */
 type Tree = string | Tree[] | { readonly fields: readonly (readonly [name: string, value: Tree])[] };
@@ -100,7 +101,7 @@ for (const [what, names, fieldsMax] of [
         const canonical = canonicalJson(bytes, 1, bytes.length - 1);
         assert.ok(canonical.kind === "canonical");
         const written = canonical.bytes.utf8Slice(canonical.start, canonical.end);
-        assert.deepEqual(JSON.parse(written), JSON.parse(text));
+        assert.deepEqual(parseJson(written), parseJson(text));
         // Names may keep their escapes; all else is the same byte for byte.
         assert.equal(
           unescapeNames(written),

@@ -5,6 +5,7 @@ import { asBytes } from "../../../src/core/bytes.js";
 import { parseJsonPath } from "../../../src/document/json-path.js";
 import { selectPlaces } from "../../../src/document/json-select.js";
 import { DocumentWork } from "../../../src/document/json-work.js";
+import { parseJson } from "../../support/parse-json.js";
 import { anyDocument, escapedJson, type Json } from "./documents.js";
 import { anyStep, pathText, valueAt, waysOf } from "./json-model.js";
 
@@ -24,7 +25,7 @@ test("a JSONPath matches what it matches in the parsed document, in the same ord
       const expected = waysOf(document, steps).map((way) => valueAt(document, way));
       const path = pathText(steps);
       for (const text of [JSON.stringify(document), escapedJson(document)]) {
-        const found = select(text, path).map((value) => JSON.parse(value) as Json);
+        const found = select(text, path).map((value) => parseJson(value) as Json);
         assert.deepEqual(found, expected, `${path} in ${text}`);
       }
     }),

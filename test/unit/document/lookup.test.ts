@@ -4,6 +4,7 @@ import * as fc from "fast-check";
 import { asBytes, utf8ToBytes } from "../../../src/core/bytes.js";
 import type { Found, MissingPart } from "../../../src/document/found.js";
 import { lookUp } from "../../../src/document/lookup.js";
+import { parseJson } from "../../support/parse-json.js";
 import { anyDocument, anyName, escapedJson, type Json } from "./documents.js";
 
 /** Looks up in text that stands between other text, which must not matter. */
@@ -67,7 +68,7 @@ test("a path leads to what it leads to in the parsed document, however names are
         const { found, value } = find(text, path);
         if (value === undefined) assert.deepEqual(found, expected, `${text} ${JSON.stringify(path)}`);
         else
-          assert.deepEqual({ found: JSON.parse(value) as Json }, expected, `${text} ${JSON.stringify(path)}`);
+          assert.deepEqual({ found: parseJson(value) as Json }, expected, `${text} ${JSON.stringify(path)}`);
       }
     }),
     { numRuns: 3000 },

@@ -1,4 +1,5 @@
 /** The `JSON.*` commands on random documents and paths, held against a model on plain JavaScript values. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import * as fc from "fast-check";
@@ -7,6 +8,7 @@ import { anyCharacter } from "../../../support/any-character.js";
 import { argsOf, type Plain, plain } from "../../../support/commands.js";
 import { HandClock } from "../../../support/hand-clock.js";
 import { MemoryDatabase } from "../../../support/memory-database.js";
+import { parseJson } from "../../../support/parse-json.js";
 import { anyDocument, escapedJson, type Json } from "../../document/documents.js";
 import {
   anyStep,
@@ -35,7 +37,7 @@ type Model = (given: Case) => Json | undefined;
 /** Words behind key and path, and the model. */
 type Operation = readonly [name: string, words: readonly string[], model: Model];
 
-const clone = (value: Json): Json => JSON.parse(JSON.stringify(value)) as Json;
+const clone = (value: Json): Json => parseJson(JSON.stringify(value)) as Json;
 const text = (value: Json): string => JSON.stringify(value);
 
 const isNonzero = (value: Json): boolean => typeof value === "number" && value !== 0;
@@ -176,7 +178,7 @@ test("an edit gives the document that the model gives, in canonical text", () =>
         assert.ok(name === "JSON.DEL" && !hasMembers(expected), what);
         return;
       }
-      assert.deepEqual(JSON.parse(found), expected, what);
+      assert.deepEqual(parseJson(found), expected, what);
       assertCanonical(found);
       if (ways.length > 0) edited += 1;
     }),
@@ -211,7 +213,7 @@ test("a field is added where its object is, and only there", () => {
       assert.equal(reply, isNew ? "+OK" : null);
       const expected = isNew ? put(clone(document), [...parent, name], value) : document;
       const found = call("GET", "k") as string;
-      assert.deepEqual(JSON.parse(found), expected);
+      assert.deepEqual(parseJson(found), expected);
       assertCanonical(found);
     }),
     { numRuns: 1500 },
