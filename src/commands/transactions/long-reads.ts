@@ -29,11 +29,12 @@ export class StoppedRead {
 const STOP = new Error("the range has too many items");
 const NO_TERMS = { nowMs: 0, valueBytesMax: 0 };
 
-/** Whether it reads a range of a collection that has enough for a long one. */
+/** Whether it reads a range of a collection that has enough for a long one. Not `XREAD`, whose argument 1 is no key. */
 export const mayBeLongRead = (view: WeighedView, spec: CommandSpec, args: Args): boolean =>
   spec.readInSteps !== undefined &&
   spec.steps === undefined &&
   spec.keys.first === 1 &&
+  spec.keys.last === 1 &&
   itemCountAt(view, args.key(1)) > SHORT_ITEMS_MAX;
 
 /** Of a command that may be a long read: its reply, unless its range has more items. */

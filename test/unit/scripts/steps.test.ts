@@ -228,6 +228,20 @@ test("it pauses amid long reads and heavy commands, which give what they give at
   }
 });
 
+test("XREAD takes none of its words for a key, also where a large collection has that name", async () => {
+  const { begin, newView } = await open(0);
+  const filling = `for i = 1, 9000 do
+    redis.call('SADD', 'streams', i) redis.call('SADD', 'count', i) redis.call('XADD', 'x', i, 'f', i)
+  end`;
+  for (const words of ["'streams'", "'count', 1, 'streams'"]) {
+    const reading = `redis.call('XREAD', ${words}, 'x', 8999)[1][2]`;
+    assert.deepEqual(begin(`${filling} return ${reading}`).run(), [["9000-0", ["f", "9000"]]]);
+    const view = newView();
+    begin(`redis.call('XREAD', ${words}, 'x', 0)`).run(view);
+    assert.deepEqual(view.touchedKeys, ["x"]);
+  }
+});
+
 test("an endless loop inside pcall is killed, and catches nothing of that", async () => {
   const { scripts, begin } = await open();
   const steps = begin("pcall(function() while true do end end) return 'caught'").steps();
