@@ -6,10 +6,9 @@ import { EMPTY_BYTES } from "../core/bytes.js";
 import { MinikeyError } from "../core/errors.js";
 import { hasArity } from "./check.js";
 import { decodeCommandFrom } from "./encoding.js";
-import { ITEM_WEIGHT } from "./stepwise.js";
 import { COMMANDS } from "./table.js";
 import { DocumentWalks } from "./transactions/document-walks.js";
-import { longReadItems } from "./transactions/long-reads.js";
+import { weightOfLongRead } from "./transactions/long-reads.js";
 import { bundleOf, readWatched } from "./transactions/transact.js";
 import { Args, type CommandSpec, type WeighedView } from "./types.js";
 
@@ -71,9 +70,9 @@ function weightOfBundleOn(view: WeighedView | undefined, args: Args): number {
     const weight = weightOn(known, spec, own);
     if (spec === undefined) return weight;
     const walked = walks?.weigh({ spec, args: own }) ?? 0;
-    const shown = known === undefined ? 0 : longReadItems(known, spec, own);
+    const read = known === undefined ? 0 : weightOfLongRead(known, spec, own);
     if (mayUncoverWork(spec)) known = undefined;
-    return weight + walked + ITEM_WEIGHT.shown * shown;
+    return weight + walked + read;
   });
 }
 

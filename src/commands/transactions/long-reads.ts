@@ -1,5 +1,5 @@
 /**
- * Long ranges and whole collections inside transactions and scripts, which are read in steps (docs/adr/0055).
+ * Long ranges, whole collections and searches of long lists inside transactions and scripts, which are read in steps (docs/adr/0055).
  *
  * *Long* goes by the number of items alone. So many are a `LongList` of the same size also when they are read at once: replicas
  * may choose either way, and count the same towards their limits.
@@ -11,7 +11,7 @@ import type { Work } from "../../core/work.js";
 import { SHORT_ITEMS_MAX } from "../collections/item-replies.js";
 import type { Reply } from "../reply.js";
 import { runCommand } from "../run.js";
-import { itemCountAt } from "../stepwise.js";
+import { ITEM_WEIGHT, itemCountAt } from "../stepwise.js";
 import type { Args, CommandSpec, KeyValueView, WeighedView } from "../types.js";
 import { StagedView } from "./staged-view.js";
 import { baseToThrowAway, neverApplied } from "./thrown-away.js";
@@ -29,6 +29,9 @@ export class StoppedRead {
 const STOP = new Error("the range has too many items");
 const NO_TERMS = { nowMs: 0, valueBytesMax: 0 };
 
+/** It names no range: it may go through its whole collection, and answer nothing. */
+const isSearch = ({ name }: CommandSpec): boolean => name === "LPOS";
+
 /** Whether it reads a range of a collection that has enough for a long one. Not `XREAD`, whose argument 1 is no key. */
 export const mayBeLongRead = (view: WeighedView, spec: CommandSpec, args: Args): boolean =>
   spec.readInSteps !== undefined &&
@@ -44,6 +47,7 @@ export function readUpTo(
   args: Args,
   itemsMax = SHORT_ITEMS_MAX,
 ): Reply | StoppedRead {
+  if (isSearch(spec)) return new StoppedRead(itemCountAt(view, args.key(1)));
   const pages = view.collections?.pagesOf(args.key(1));
   assert(pages !== undefined, "a large collection has pages");
   let items = 0;
@@ -69,6 +73,10 @@ export function longReadItems(view: WeighedView, spec: CommandSpec, args: Args):
   const outcome = mayBeLongRead(view, spec, args) ? readUpTo(view, spec, args, -1) : undefined;
   return outcome instanceof StoppedRead && outcome.items > SHORT_ITEMS_MAX ? outcome.items : 0;
 }
+
+/** What those items add to the weight of its transaction (weight.ts). */
+export const weightOfLongRead = (view: WeighedView, spec: CommandSpec, args: Args): number =>
+  (isSearch(spec) ? ITEM_WEIGHT.sought : ITEM_WEIGHT.shown) * longReadItems(view, spec, args);
 
 /** As `runCommand`, of a long read on a view that stays as it is meanwhile. */
 export function* readLong(spec: CommandSpec, view: KeyValueView, args: Args): Work<Reply> {

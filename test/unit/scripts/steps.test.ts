@@ -215,6 +215,7 @@ test("it pauses amid long reads and heavy commands, which give what they give at
     "'ZREVRANGE', 'z', 0, -1, 'WITHSCORES'",
     "'XRANGE', 'x', '-', '+'",
     "'ZUNIONSTORE', 'u', 1, 'z'",
+    "'LPOS', 'l', 9000",
     "'LREM', 'l', 0, 8999",
   ]) {
     for (const protocol of [2, 3]) {

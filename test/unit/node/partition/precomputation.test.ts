@@ -266,6 +266,19 @@ test("so is a MULTI with a long range, which counts as much towards a replica's 
   assert.deepEqual(apply(draining), [[8_301, [...numbers, "last"], 1], true]);
 });
 
+test("so is a MULTI that searches a long list often", async () => {
+  const apply = await allWays();
+  apply(["RPUSH", "l", ...items((i) => `${i % 4_000}`, 8_300)]);
+  const search = ["LPOS", "l", "7", "COUNT", "0"];
+  const found = [7, 4_007, 8_007];
+  assert.deepEqual(apply(multi(search, ["INCR", "n"])), [[found, 1], false]);
+  const searches = Array.from({ length: 40 }, () => search);
+  assert.deepEqual(apply(multi(...searches, ["LPOP", "l"], ["LPOS", "l", "7", "RANK", "-1"])), [
+    [...searches.map(() => found), "0", 8_006],
+    true,
+  ]);
+});
+
 test("so is each that delivers, claims or removes many entries of a stream", async () => {
   const apply = await allWays();
   const ids = items((i) => `${i + 1}-0`);

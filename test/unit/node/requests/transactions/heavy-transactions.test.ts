@@ -197,6 +197,14 @@ for (const count of [SIZE / 2, -SIZE]) {
   });
 }
 
+test("so does a transaction that searches a long list often, which is not searched to weigh it", async (t) => {
+  const cluster = await filledCluster();
+  await ask(cluster, cluster.nodes[0], ["RPUSH", NEAR, ...MEMBERS]);
+  await pass(cluster, 1_000);
+  const searches = listOf(30, (i) => ["LPOS", NEAR, `member ${SIZE - 1 - i}`]);
+  assert.deepEqual(await inSteps(t, cluster, [multi(...searches)]), [listOf(30, (i) => SIZE - 1 - i)]);
+});
+
 test("so does a RENAME over partitions", async (t) => {
   const cluster = await filledCluster();
   await ask(cluster, cluster.nodes[0], ["RPUSH", NEAR, ...listOf(5_000, (i) => `${i}`.padEnd(1_000))]);
