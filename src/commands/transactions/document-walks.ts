@@ -46,8 +46,3 @@ export class DocumentWalks {
     return Math.max(entry?.type === "json" ? entry.end - entry.start : 0, this.#broughtBytes.get(key) ?? 0);
   }
 }
-
-export function weightOfWalks(view: WeighedView, commands: readonly BundledCommand[]): number {
-  const walks = new DocumentWalks(view);
-  return commands.reduce((sum, command) => sum + walks.weigh(command), 0);
-}

@@ -38,8 +38,8 @@ import {
   type WeighedView,
 } from "../types.js";
 import { type BundledCommand, planLookups, TURN_WORK, workOf } from "./bundle.js";
-import { weightOfWalks } from "./document-walks.js";
 import { longReadItems, readLong } from "./long-reads.js";
+import { weightOfSlice } from "./slice-weight.js";
 import { StagedView } from "./staged-view.js";
 
 const WITHOUT_VERSIONS: ReadonlySet<string> = new Set(["KV.COMPUTE", "KV.LOAD", "KV.SIZE"]);
@@ -136,7 +136,7 @@ function* inSlices(args: Args, lookup: OpcodeLookup): Slices {
     const findsKeys = commands.some(({ spec }) => spec.isStaged);
     const run = (view: KeyValueView) => runEach(view, commands, roomBytes);
     const steps = (view: KeyValueView) => eachInSteps(view, commands, roomBytes);
-    const isHeavyOn = (view: WeighedView) => weightOfWalks(view, commands) > TURN_WORK;
+    const isHeavyOn = (view: WeighedView) => weightOfSlice(view, commands) > TURN_WORK;
     const own = yield { run, steps, isHeavyOn, work, findsKeys };
     if (!Array.isArray(own)) throw own;
     replyBytes += sizeOf(own);

@@ -205,6 +205,24 @@ test("so does a transaction that searches a long list often, which is not search
   assert.deepEqual(await inSteps(t, cluster, [multi(...searches)]), [listOf(30, (i) => SIZE - 1 - i)]);
 });
 
+test("so do a union and long ranges amid the many commands of a long transaction", async (t) => {
+  const counting = listOf(600, () => ["INCR", B]);
+  const counts = (from: number) => listOf(counting.length, (i) => from + i);
+  const range = ["ZRANGE", A, "0", "-1"];
+  const commands = [["ZUNIONSTORE", NEAR, "1", A], ...counting, range, range, ...counting];
+  assert.deepEqual(await inSteps(t, await filledCluster(), [multi(...commands)]), [
+    [SIZE, ...counts(1), MEMBERS, MEMBERS, ...counts(601)],
+  ]);
+});
+
+test("a command that cannot be weighed fails alone in a long transaction", async () => {
+  const cluster = await filledCluster();
+  const commands = [["XPENDING", A, "g"], ...listOf(1_200, () => ["INCR", B])];
+  const answers = (await ask(cluster, cluster.nodes[0], multi(...commands))) as unknown[];
+  assert.match(String(answers[0]), /wrong kind of value/);
+  assert.equal(answers.at(-1), 1_200);
+});
+
 test("so does a RENAME over partitions", async (t) => {
   const cluster = await filledCluster();
   await ask(cluster, cluster.nodes[0], ["RPUSH", NEAR, ...listOf(5_000, (i) => `${i}`.padEnd(1_000))]);
