@@ -30,7 +30,7 @@ const STOP = new Error("the range has too many items");
 const NO_TERMS = { nowMs: 0, valueBytesMax: 0 };
 
 /** It names no range: it may go through its whole collection, and answer nothing. */
-const isSearch = ({ name }: CommandSpec): boolean => name === "LPOS";
+export const isSearch = ({ name }: CommandSpec): boolean => name === "LPOS";
 
 /** Whether it reads a range of a collection that has enough for a long one. Not `XREAD`, whose argument 1 is no key. */
 export const mayBeLongRead = (view: WeighedView, spec: CommandSpec, args: Args): boolean =>

@@ -88,7 +88,7 @@ const STARTED_KEPT_MAX = 1024;
 const MANY_READS = 8;
 /** Of the values that a context writes anew at a time, in eventual keyspaces. */
 export const REWRITTEN_BYTES_MAX = 2 * 1024 * 1024;
-/** Of the documents that a context's reads go through, before its next write waits for them. Some 10 ms. */
+/** Of the values that a context's reads go through, before its next write waits for them. Some 10 ms. */
 const WALKED_BYTES_MAX = 4 * 1024 * 1024;
 
 export class ContextOrder {
@@ -192,7 +192,7 @@ export class ContextOrder {
     if (this.#countsRewrites) this.#rewrittenBytes += sizeBytes;
   }
 
-  /** A read that has started goes through so much of a document. Beyond the bound no write starts until all reads are answered. */
+  /** A read that has started goes through so much of a value. Beyond the bound no write starts until all reads are answered. */
   noteWalked(sizeBytes: number): void {
     this.#walkedBytes += sizeBytes;
   }

@@ -30,7 +30,7 @@ import { readBehindOthers } from "./read-behind-others.js";
 import type { ReadBreaks } from "./read-breaks.js";
 import type { ReplacedKeyspaces } from "./replaced-keyspaces.js";
 import { ABSENT } from "./shown-versions.js";
-import { WalkedDocuments } from "./walked-documents.js";
+import { WalkedValues } from "./walked-values.js";
 import type { WriteWindow } from "./write-window.js";
 
 export interface CommandStarterParts {
@@ -52,7 +52,7 @@ export class CommandStarter implements ReadStarter {
   readonly #requests: Requests;
   readonly #coordinator: Coordinator;
   readonly #takeovers: ReplacedKeyspaces;
-  readonly #walked: WalkedDocuments;
+  readonly #walked: WalkedValues;
 
   constructor(parts: CommandStarterParts) {
     this.window = parts.window;
@@ -60,7 +60,7 @@ export class CommandStarter implements ReadStarter {
     this.#requests = parts.requests;
     this.#coordinator = parts.coordinator;
     this.#takeovers = parts.takeovers;
-    this.#walked = new WalkedDocuments(parts.requests);
+    this.#walked = new WalkedValues(parts.requests);
   }
 
   start(command: PlacedCommand): void {

@@ -1,0 +1,79 @@
+/** Reads that go through large values, with a write behind them: they are not all carried out in that write's turn. */
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import { RedisConnections } from "../../../../../sim/library/redis-connection.js";
+import { listOf } from "../../../../../src/core/lists.js";
+import { CommandStarter } from "../../../../../src/node/requests/dispatch/command-starter.js";
+import type { PlacedCommand } from "../../../../../src/node/requests/dispatch/placed-command.js";
+import { ReadBatch } from "../../../../../src/node/requests/reads/read-batch.js";
+import { outcomeOf, pass, startedCluster } from "../../scenario.js";
+
+const READS = 40;
+
+/** Sends the pipeline once `filling` is carried out. `readsAtWrites`: how many reads were done when each write started. */
+async function observe(t: TestContext, filling: readonly string[][], pipeline: readonly string[][]) {
+  const cluster = await startedCluster({ distanceMs: 5 });
+  const connections = new RedisConnections(cluster);
+  connections.heal();
+  const connection = connections.open(cluster.nodes[0]);
+  const send = (all: readonly string[][]) =>
+    outcomeOf(cluster, "all are answered", Promise.all(all.map((words) => connection.send(words, 60_000))));
+  await send(filling);
+  await pass(cluster, 500);
+
+  const reads = t.mock.method(ReadBatch.prototype, "take").mock;
+  const start = Reflect.get(CommandStarter.prototype, "start");
+  const readsAtWrites: number[] = [];
+  t.mock.method(CommandStarter.prototype, "start", function (this: CommandStarter, command: PlacedCommand) {
+    if (command.spec.access === "write") readsAtWrites.push(reads.callCount());
+    start.call(this, command);
+  });
+  return { answers: await send(pipeline), readsAtWrites };
+}
+
+for (const [textLength, waits] of [
+  [1_000, false],
+  [200_000, true],
+] as const) {
+  test(`a write ${waits ? "waits" : "does not wait"} for many reads in a document of ${textLength} bytes`, async (t) => {
+    const filling = ["JSON.SET", "doc", "$", JSON.stringify({ text: "x".repeat(textLength), n: 1 })];
+    const read = ["JSON.GET", "doc", "$.n"];
+    const write = (n: number) => ["JSON.SET", "doc", "$.n", `${n}`];
+    const pipeline = [write(2), ...listOf(READS, () => read), write(3), read];
+    const { answers, readsAtWrites } = await observe(t, [filling], pipeline);
+    assert.deepEqual(answers, ["OK", ...listOf(READS, () => "[2]"), "OK", "[3]"]);
+    assert.deepEqual(readsAtWrites, [0, waits ? READS : 0]);
+  });
+}
+
+for (const [length, waits] of [
+  [1_000, false],
+  [15_000, true],
+] as const) {
+  test(`a write ${waits ? "waits" : "does not wait"} for many searches in a list of ${length}`, async (t) => {
+    const filling = ["RPUSH", "list", ...listOf(length, String)];
+    const read = ["LPOS", "list", "new"];
+    const pipeline = [...listOf(READS, () => read), ["RPUSH", "list", "new"], read];
+    const { answers, readsAtWrites } = await observe(t, [filling], pipeline);
+    assert.deepEqual(answers, [...listOf(READS, () => null), length + 1, length]);
+    assert.deepEqual(readsAtWrites, [waits ? READS : 0]);
+  });
+}
+
+for (const [pending, waits] of [
+  [10, false],
+  [200, true],
+] as const) {
+  test(`a write ${waits ? "waits" : "does not wait"} for many searches among ${pending} pending entries`, async (t) => {
+    const filling = [
+      ...listOf(pending, (i) => ["XADD", "jobs", `${i + 1}`, "field", "value"]),
+      ["XGROUP", "CREATE", "jobs", "g", "0"],
+      ["XREADGROUP", "GROUP", "g", "c", "STREAMS", "jobs", ">"],
+    ];
+    const read = ["XPENDING", "jobs", "g", "IDLE", "3600000", "-", "+", "1"];
+    const pipeline = [...listOf(READS, () => read), ["XACK", "jobs", "g", "1"]];
+    const { answers, readsAtWrites } = await observe(t, filling, pipeline);
+    assert.deepEqual(answers, [...listOf(READS, () => []), 1]);
+    assert.deepEqual(readsAtWrites, [waits ? READS : 0]);
+  });
+}
