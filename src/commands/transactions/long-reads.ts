@@ -6,9 +6,11 @@
  */
 import type { ItemRange } from "../../collections/tree.js";
 import { assert } from "../../core/assert.js";
+import type { Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import type { Work } from "../../core/work.js";
 import { SHORT_ITEMS_MAX } from "../collections/item-replies.js";
+import { firstKeyArgument, lastKeyArgument } from "../key-positions.js";
 import type { Reply } from "../reply.js";
 import { runCommand } from "../run.js";
 import { ITEM_WEIGHT, itemCountAt } from "../stepwise.js";
@@ -32,13 +34,18 @@ const NO_TERMS = { nowMs: 0, valueBytesMax: 0 };
 /** It names no range: it may go through its whole collection, and answer nothing. */
 export const isSearch = ({ name }: CommandSpec): boolean => name === "LPOS";
 
-/** Whether it reads a range of a collection that has enough for a long one. Not `XREAD`, whose argument 1 is no key. */
+/** Argument 1 of `XREAD` is no key. */
+const keyOf = ({ keys }: CommandSpec, args: Args): Key => args.key(firstKeyArgument(keys, args));
+
+/**
+ * Whether it reads a range of a collection that has enough for a long one. Not of several streams: in steps the short ranges
+ * among them would be a `LongList`, too.
+ */
 export const mayBeLongRead = (view: WeighedView, spec: CommandSpec, args: Args): boolean =>
   spec.readInSteps !== undefined &&
   spec.steps === undefined &&
-  spec.keys.first === 1 &&
-  spec.keys.last === 1 &&
-  itemCountAt(view, args.key(1)) > SHORT_ITEMS_MAX;
+  firstKeyArgument(spec.keys, args) === lastKeyArgument(spec.keys, args) &&
+  itemCountAt(view, keyOf(spec, args)) > SHORT_ITEMS_MAX;
 
 /** Of a command that may be a long read: its reply, unless its range has more items. */
 export function readUpTo(
@@ -47,8 +54,8 @@ export function readUpTo(
   args: Args,
   itemsMax = SHORT_ITEMS_MAX,
 ): Reply | StoppedRead {
-  if (isSearch(spec)) return new StoppedRead(itemCountAt(view, args.key(1)));
-  const pages = view.collections?.pagesOf(args.key(1));
+  if (isSearch(spec)) return new StoppedRead(itemCountAt(view, keyOf(spec, args)));
+  const pages = view.collections?.pagesOf(keyOf(spec, args));
   assert(pages !== undefined, "a large collection has pages");
   let items = 0;
   const expect = ({ from, to }: ItemRange): void => {
