@@ -231,7 +231,7 @@ describe("TLS for clients", () => {
     const started = await start(t, { hasTls: false });
     for (const port of [started.resp.port, started.http.port, started.resp.port]) {
       const socket = dial(t, port, started.files);
-      await assert.rejects(read(socket), { code: "ERR_SSL_SSLV3_ALERT_HANDSHAKE_FAILURE" });
+      await assert.rejects(read(socket), { code: /^ERR_SSL_SSL(V3|\/TLS)_ALERT_HANDSHAKE_FAILURE$/ });
     }
     assert.equal(started.logger.matching("this node has no certificate").length, 2);
   });
