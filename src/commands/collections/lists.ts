@@ -189,6 +189,16 @@ function parsePositionOptions(args: Args): PositionOptions {
   return { rank, count, lookedAtMax };
 }
 
+/** The elements that an `LPOS` looks at, at most, however long its list is. None when its options are refused. */
+export function searchedItemsMax(args: Args): number {
+  try {
+    return parsePositionOptions(args).lookedAtMax || Number.POSITIVE_INFINITY;
+  } catch (error) {
+    if (error instanceof MinikeyError) return 0;
+    throw error;
+  }
+}
+
 const RANK_MAX = 2n ** 63n - 1n;
 
 function rankArg(args: Args, i: number): number {

@@ -10,6 +10,7 @@ import type { Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import type { Work } from "../../core/work.js";
 import { SHORT_ITEMS_MAX } from "../collections/item-replies.js";
+import { searchedItemsMax } from "../collections/lists.js";
 import { firstKeyArgument, lastKeyArgument } from "../key-positions.js";
 import type { Reply } from "../reply.js";
 import { runCommand } from "../run.js";
@@ -37,6 +38,12 @@ export const isSearch = ({ name }: CommandSpec): boolean => name === "LPOS";
 /** Argument 1 of `XREAD` is no key. */
 const keyOf = ({ keys }: CommandSpec, args: Args): Key => args.key(firstKeyArgument(keys, args));
 
+/** The items that it may go through: all of its collection, or those up to the `MAXLEN` of a search. */
+function itemsInReach(view: WeighedView, spec: CommandSpec, args: Args): number {
+  const items = itemCountAt(view, keyOf(spec, args));
+  return items > SHORT_ITEMS_MAX && isSearch(spec) ? Math.min(items, searchedItemsMax(args)) : items;
+}
+
 /**
  * Whether it reads a range of a collection that has enough for a long one. Not of several streams: in steps the short ranges
  * among them would be a `LongList`, too.
@@ -45,7 +52,7 @@ export const mayBeLongRead = (view: WeighedView, spec: CommandSpec, args: Args):
   spec.readInSteps !== undefined &&
   spec.steps === undefined &&
   firstKeyArgument(spec.keys, args) === lastKeyArgument(spec.keys, args) &&
-  itemCountAt(view, keyOf(spec, args)) > SHORT_ITEMS_MAX;
+  itemsInReach(view, spec, args) > SHORT_ITEMS_MAX;
 
 /** Of a command that may be a long read: its reply, unless its range has more items. */
 export function readUpTo(
@@ -54,7 +61,7 @@ export function readUpTo(
   args: Args,
   itemsMax = SHORT_ITEMS_MAX,
 ): Reply | StoppedRead {
-  if (isSearch(spec)) return new StoppedRead(itemCountAt(view, keyOf(spec, args)));
+  if (isSearch(spec)) return new StoppedRead(itemsInReach(view, spec, args));
   const pages = view.collections?.pagesOf(keyOf(spec, args));
   assert(pages !== undefined, "a large collection has pages");
   let items = 0;

@@ -46,13 +46,16 @@ for (const [textLength, waits] of [
   });
 }
 
-for (const [length, waits] of [
-  [1_000, false],
-  [15_000, true],
+for (const [length, search, waits] of [
+  [1_000, "LPOS list new", false],
+  [15_000, "LPOS list new", true],
+  [15_000, "LPOS list new MAXLEN 0", true],
+  [15_000, "LPOS list new RANK -1 MAXLEN 14000", true],
+  [15_000, "LPOS list new RANK -1 MAXLEN 10", false],
 ] as const) {
-  test(`a write ${waits ? "waits" : "does not wait"} for many searches in a list of ${length}`, async (t) => {
+  test(`a write ${waits ? "waits" : "does not wait"} for many of "${search}" in a list of ${length}`, async (t) => {
     const filling = ["RPUSH", "list", ...listOf(length, String)];
-    const read = ["LPOS", "list", "new"];
+    const read = search.split(" ");
     const pipeline = [...listOf(READS, () => read), ["RPUSH", "list", "new"], read];
     const { answers, readsAtWrites } = await observe(t, [filling], pipeline);
     assert.deepEqual(answers, [...listOf(READS, () => null), length + 1, length]);
