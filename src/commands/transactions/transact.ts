@@ -23,7 +23,7 @@ import { listsKeys } from "../listing/scan.js";
 import { lookupsOf, resolveAll } from "../look.js";
 import { lookAmong } from "../look-all.js";
 import { ReadTooLarge } from "../read-size.js";
-import type { Reply } from "../reply.js";
+import { PairsReply, type Reply } from "../reply.js";
 import { replyBytesOf } from "../reply-encoding.js";
 import { runCommand, runInSteps } from "../run.js";
 import { SCRIPT_RUN, scriptSteps } from "../scripting.js";
@@ -222,9 +222,15 @@ function* stepsOf(spec: CommandSpec, view: KeyValueView, args: Args): Work<Reply
   if (spec.steps !== undefined) return yield* runInSteps(spec, view, args);
   if (longReadItems(view, spec, args) === 0) return runInTransaction(spec, view, args);
   const reply = yield* readLong(spec, view, args);
-  // Only so large a range may be refused when it is gathered at once, and not in steps.
-  return sizeOf(reply) > GATHERED_BYTES_MAX ? runInTransaction(spec, view, args) : reply;
+  return mayBeRefusedAtOnce(reply) ? runInTransaction(spec, view, args) : reply;
 }
+
+/**
+ * Only so large a range may be refused when it is gathered at once, and not in steps. The two forms of an `XREAD`'s reply have
+ * the same entries, which are gathered once.
+ */
+export const mayBeRefusedAtOnce = (reply: Reply): boolean =>
+  sizeOf(reply instanceof PairsReply ? reply.pairs : reply) > GATHERED_BYTES_MAX;
 
 const tooLongReplies = (): MinikeyError =>
   new MinikeyError(
