@@ -146,6 +146,9 @@ export const spanOf = (bytes: Bytes): Span => ({ bytes, start: 0, end: bytes.len
 /** For what an engine gives, which lasts until the turn ends. */
 export const copyOfSpan = ({ bytes, start, end }: Span): Span => spanOf(pooledCopy(bytes, start, end));
 
+/** From so many bytes on, a call into native code compares faster than a loop, should they have most in common. */
+const NATIVE_COMPARISON_BYTES_MIN = 512;
+
 /** Below 0 when `a[aStart, aEnd)` comes before `b[bStart, bEnd)` in byte order, 0 when they are the same. */
 export function compareSpans(
   a: Bytes,
@@ -156,6 +159,7 @@ export function compareSpans(
   bEnd: number,
 ): number {
   const shared = Math.min(aEnd - aStart, bEnd - bStart);
+  if (shared >= NATIVE_COMPARISON_BYTES_MIN) return a.compare(b, bStart, bEnd, aStart, aEnd);
   for (let i = 0; i < shared; i += 1) {
     const difference = a[aStart + i] - b[bStart + i];
     if (difference !== 0) return difference;
@@ -166,6 +170,8 @@ export function compareSpans(
 /** Whether `bytes[start, end)` is as `other`. From the end, where the names in a collection mostly differ. */
 export function isSameSpan(bytes: Bytes, start: number, end: number, other: Span): boolean {
   if (end - start !== other.end - other.start) return false;
+  if (end - start >= NATIVE_COMPARISON_BYTES_MIN)
+    return bytes.compare(other.bytes, other.start, other.end, start, end) === 0;
   for (let i = end - start - 1; i >= 0; i -= 1) {
     if (bytes[start + i] !== other.bytes[other.start + i]) return false;
   }

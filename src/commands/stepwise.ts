@@ -36,6 +36,20 @@ export const ITEM_WEIGHT = {
   sought: 1 / 256,
 };
 
+/** A field or member weighs 1 more for so much of its length: it is hashed and compared byte by byte. */
+export const NAME_BYTES_A_WEIGHT = 256;
+
+/** Their number, and what the lengths of fields or members add. */
+export function weightOfArguments({ items, group }: CommandSpec, args: Args): number {
+  if (items === undefined || group === "list" || group === "stream") return args.count;
+  // The values of a hash are only copied.
+  const stride = group === "hash" ? items.width : 1;
+  let weight = args.count;
+  for (let i = 2; i < args.count; i += stride)
+    weight += Math.floor(args.lengthBytes(i) / NAME_BYTES_A_WEIGHT);
+  return weight;
+}
+
 export const stepwise = (
   weigh: Weigh,
   steps: (view: LastingView, args: Args) => Steps,

@@ -6,6 +6,7 @@ import { EMPTY_BYTES } from "../core/bytes.js";
 import { MinikeyError } from "../core/errors.js";
 import { hasArity } from "./check.js";
 import { decodeCommandFrom } from "./encoding.js";
+import { weightOfArguments } from "./stepwise.js";
 import { COMMANDS } from "./table.js";
 import { DocumentWalks } from "./transactions/document-walks.js";
 import { weightOfLongRead } from "./transactions/long-reads.js";
@@ -36,7 +37,8 @@ export function guessWeight(spec: CommandSpec | undefined, args: Args): number {
     return Math.max(args.count, Number.isFinite(most) ? Math.min(most, BATCH_WEIGHT_MAX) : SEARCH_WEIGHT);
   }
   if (spec.routing === "transaction") return args.count + (spec.name.endsWith("STORE") ? STORE_WEIGHT : 0);
-  return args.count + (spec.name === "LREM" || spec.name === "LINSERT" ? SEARCH_WEIGHT : 0);
+  if (spec.name === "LREM" || spec.name === "LINSERT") return args.count + SEARCH_WEIGHT;
+  return weightOfArguments(spec, args);
 }
 
 /** Whether the data matters to its weight, or may. */
@@ -48,7 +50,8 @@ export const rewrites = (spec: CommandSpec, args: Args): boolean =>
 
 /** On that data; without a view, at most. A transaction is counted as by `guessWeight`. */
 export function weightOn(view: WeighedView | undefined, spec: CommandSpec | undefined, args: Args): number {
-  if (spec === undefined || !goesByData(spec)) return args.count;
+  if (spec === undefined) return args.count;
+  if (!goesByData(spec)) return weightOfArguments(spec, args);
   try {
     if (spec.weigh === undefined) return weightOfBundleOn(view, args);
     return args.count + spec.weigh(view, args);

@@ -21,7 +21,7 @@ export interface Bytes extends Uint8Array {
   copy(target: Uint8Array, targetStart?: number, sourceStart?: number, sourceEnd?: number): number;
   fill(value: number | Uint8Array, start?: number, end?: number): this;
   equals(other: Uint8Array): boolean;
-  compare(other: Uint8Array): number;
+  compare(other: Uint8Array, otherStart?: number, otherEnd?: number, start?: number, end?: number): number;
   subarray(start?: number, end?: number): Bytes;
   readUInt32LE(offset: number): number;
   writeUInt32LE(value: number, offset: number): number;

@@ -1,8 +1,8 @@
 /** Commands that do the same for each of any number of items, as `SADD` and `HMGET` do: at once, or in steps (docs/adr/0041). */
 import { listOf } from "../../core/lists.js";
-import { countUpTo } from "../../core/work.js";
+import { TREE_ITEMS_A_STEP, type Work } from "../../core/work.js";
 import { LongList, type Reply, Slice } from "../reply.js";
-import { saving } from "../stepwise.js";
+import { NAME_BYTES_A_WEIGHT, saving } from "../stepwise.js";
 import type { Args, CollectionEdit, CommandSpec, LastingView, Run } from "../types.js";
 import { SHORT_ITEMS_MAX } from "./item-replies.js";
 
@@ -26,8 +26,18 @@ export const NO_ITEMS: ItemEdit = {
   reply: () => 0,
 };
 
-/** About a millisecond's work. */
-const ITEMS_A_STEP = 64;
+/** Takes the items from argument `first` on. Long ones fill a step sooner. */
+function* taking(args: Args, first: number, width: number, take: (i: number) => void): Work {
+  let weight = 0;
+  for (let i = first; i + width <= args.count; i += width) {
+    take(i);
+    const sizeBytes = args.lengthBytes(i) + (width === 2 ? args.lengthBytes(i + 1) : 0);
+    weight += 1 + Math.floor(sizeBytes / NAME_BYTES_A_WEIGHT);
+    if (weight < TREE_ITEMS_A_STEP) continue;
+    weight = 0;
+    yield;
+  }
+}
 
 /** `width`: the arguments of one item. */
 export const itemByItem = (
@@ -44,10 +54,7 @@ export const itemByItem = (
   },
   *steps(view, args) {
     const { first, take, toSave, reply } = begin(view, args);
-    for (let i = first, taken = 1; i + width <= args.count; i += width, taken += 1) {
-      take(i);
-      if (taken % ITEMS_A_STEP === 0) yield;
-    }
+    yield* taking(args, first, width, take);
     const edit = toSave();
     return edit === undefined ? reply : saving(edit, reply());
   },
@@ -65,7 +72,7 @@ export const answeringEach = (
   *steps(view, args) {
     const answer = begin(view, args);
     const replies: Reply[] = [];
-    yield* countUpTo(args.count - 2, (i) => replies.push(answer(i + 2)), ITEMS_A_STEP);
+    yield* taking(args, 2, 1, (i) => replies.push(answer(i)));
     // A long list is retained without a copy, which values would need.
     if (replies.length <= SHORT_ITEMS_MAX || replies.some((reply) => reply instanceof Slice))
       return () => replies;

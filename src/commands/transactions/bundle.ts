@@ -9,6 +9,7 @@
  * Version 0 is for a key that is not there. That it was there in between does not matter to a transaction: whoever read it
  * then, asks before it (`isSameKey`).
  */
+
 import { ByteWriter } from "../../codec/byte-writer.js";
 import { allocUnsafeBytes, type Bytes, type Key } from "../../core/bytes.js";
 import { PathList } from "../../document/path-list.js";
@@ -19,6 +20,7 @@ import { listsKeys } from "../listing/scan.js";
 import { lookupsOf } from "../look.js";
 import { allKeysOf, namedKeys, planQuery } from "../plan.js";
 import type { Reply } from "../reply.js";
+import { weightOfArguments } from "../stepwise.js";
 import type { Args, CommandSpec } from "../types.js";
 
 /** A key as `WATCH` found it. */
@@ -57,7 +59,7 @@ const FEW_COMMANDS = 16;
 
 export function workOf({ spec, args }: BundledCommand): number {
   if (listsKeys(spec)) return LISTING_WORK;
-  return args.count + (spec.group === "scripting" ? SCRIPT_WORK : 0);
+  return weightOfArguments(spec, args) + (spec.group === "scripting" ? SCRIPT_WORK : 0);
 }
 
 /** Whether these are too much for one turn (docs/adr/0039). */

@@ -4,6 +4,11 @@ import { specOf } from "../../../src/commands/table.js";
 import { makeArgs } from "../../../src/commands/types.js";
 import { guessWeight } from "../../../src/commands/weight.js";
 
+test("a connection counts long members among what it has under way", () => {
+  const args = makeArgs(["SADD", "s", "m".repeat(25_600)]);
+  assert.equal(guessWeight(specOf(args), args), 103);
+});
+
 test("a connection guesses the weight of a read from a group by its count, and of a malformed one by its words", () => {
   const weights = {
     "XREADGROUP GROUP g c COUNT 100 STREAMS s >": 409,

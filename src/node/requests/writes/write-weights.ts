@@ -3,6 +3,7 @@
  * log, where replicas can precompute it (docs/adr/0041).
  */
 
+import { weightOfArguments } from "../../../commands/stepwise.js";
 import { COMMANDS } from "../../../commands/table.js";
 import type { Args, CommandSpec, WeighedView } from "../../../commands/types.js";
 import { BATCH_WEIGHT_MAX, goesByData, guessWeight, isBundle, weightOn } from "../../../commands/weight.js";
@@ -48,8 +49,9 @@ export class WriteWeights {
     if (spec === undefined) return args.count;
     if (isLong(spec, args)) this.#lastLong = this.#places.given + 1;
     if (goesByData(spec)) return this.#weighOnData(spec, args);
-    if (spec.group === "sorted-set") return SORTED_SET_TREES * args.count;
-    return args.count + Math.floor(this.#rewritten.sizeOf(spec, args) / REWRITTEN_BYTES_A_WEIGHT);
+    const weight = weightOfArguments(spec, args);
+    if (spec.group === "sorted-set") return SORTED_SET_TREES * weight;
+    return weight + Math.floor(this.#rewritten.sizeOf(spec, args) / REWRITTEN_BYTES_A_WEIGHT);
   }
 
   #weighOnData(spec: CommandSpec, args: Args): number {
@@ -64,6 +66,6 @@ export class WriteWeights {
 
 /** A transaction has its commands in one argument, and no more of theirs than bytes. */
 function isLong(spec: CommandSpec, args: Args): boolean {
-  if (args.count > BATCH_WEIGHT_MAX) return true;
+  if (weightOfArguments(spec, args) > BATCH_WEIGHT_MAX) return true;
   return isBundle(spec) && args.bytesUsed > BATCH_WEIGHT_MAX && guessWeight(spec, args) > BATCH_WEIGHT_MAX;
 }

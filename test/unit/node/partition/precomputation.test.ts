@@ -165,6 +165,23 @@ test("each command that takes many items is precomputed, on a new collection and
   assert.match(String(apply(["SADD", "l", ...MEMBERS])[0]), /wrong kind of value/);
 });
 
+test("so is one of few members or fields that are long, and none of long values", async () => {
+  const apply = await allWays();
+  const names = items((i) => `${i}`.padStart(20_000, "x"), 20);
+  for (const [words, reply] of [
+    [["ZADD", "z", ...names.flatMap((name) => ["0", name])], 20],
+    [["ZREM", "z", ...names.slice(1)], 19],
+    [["SADD", "s", ...names], 20],
+    [["SREM", "s", ...names], 20],
+    [["HSET", "h", ...names.flatMap((name) => [name, "value"])], 20],
+    [["HDEL", "h", ...names], 20],
+  ] as const) {
+    assert.deepEqual(apply(words), [reply, true], words[0]);
+  }
+  assert.deepEqual(apply(["HSET", "h", ...names.flatMap((name, i) => [`${i}`, name])]), [20, false]);
+  assert.deepEqual(apply(["RPUSH", "l", ...names]), [20, false]);
+});
+
 test("so is each that has much to do by the data, and a new collection's pages are stored ahead", async () => {
   let storedAtOnce = 0;
   const apply = await allWays((used) => ({ storedAtOnce } = used));

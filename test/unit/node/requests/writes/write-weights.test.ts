@@ -13,3 +13,12 @@ test("members of a sorted set weigh twice as much as fields of a hash", () => {
   };
   assert.deepEqual([weigh("HSET"), weigh("ZADD")], [202, 404]);
 });
+
+test("a long member weighs as several", () => {
+  const weights = new WriteWeights(new WritePlaces(), () => undefined);
+  const weigh = (name: string, ...rest: string[]): number => {
+    const { spec, args } = readOf(name, "key", ...rest, "m".repeat(25_600));
+    return weights.weigh(spec.opcode, args);
+  };
+  assert.deepEqual([weigh("SADD"), weigh("ZADD", "1"), weigh("RPUSH")], [103, 208, 3]);
+});
