@@ -51,7 +51,10 @@ export interface PortableRun extends Pick<ScriptRun, "name" | "isReadOnly" | "em
   readonly seed: number;
 }
 
-/** Thrown through all commands by a script that takes too long to run at once: it is to begin again, in steps. */
+/**
+ * Thrown through all commands by a script that takes too long to run at once, or by a heavy transaction with one: it is to begin
+ * again, in steps.
+ */
 export class SlowScript extends Error {}
 
 /** A node's scripts. */

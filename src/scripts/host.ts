@@ -1,7 +1,7 @@
 /** The functions of JavaScript that scripts call: the prelude finds them in `host`. Source: Redis 7.2, `script_lua.c`. */
 import { hash } from "node:crypto";
 import { spanOf } from "../collections/node.js";
-import { LongList, type Reply } from "../commands/reply.js";
+import type { Reply } from "../commands/reply.js";
 import type { Args } from "../commands/types.js";
 import { type Bytes, copyBytes, latin1ToBytes } from "../core/bytes.js";
 import { MinikeyError } from "../core/errors.js";
@@ -11,7 +11,7 @@ import { CallArguments } from "./call-arguments.js";
 import { JsonInstances, type JsonState } from "./cjson-instances.js";
 import { pack, unpack, unpackLimit, unpackOne } from "./cmsgpack.js";
 import { formatInteger, parseInteger } from "./format-integer.js";
-import { isLongTable, pushingList } from "./long-replies.js";
+import { hasLongTable, pushingReply } from "./long-replies.js";
 import type { CallSteps } from "./paused-call.js";
 import type { Pauses } from "./pauses.js";
 import type { Lrand48 } from "./random.js";
@@ -157,17 +157,17 @@ export class Host {
     const reply =
       typeof args === "string" ? new MinikeyError("BAD_REQUEST", args) : this.#engine.carryOut(args);
     stack.top = 0;
-    if (reply instanceof SteppedCommand || reply instanceof LongList) {
+    if (reply instanceof SteppedCommand || hasLongTable(reply, this.#engine.caller().protocol)) {
       return this.#pauses.finishCall(this.#answering(reply, isProtected));
     }
     this.#answer(reply, isProtected);
     return 1;
   }
 
-  *#answering(outcome: SteppedCommand | LongList, isProtected: boolean): CallSteps {
+  *#answering(outcome: SteppedCommand | Reply, isProtected: boolean): CallSteps {
     const reply = outcome instanceof SteppedCommand ? yield* outcome.steps : outcome;
     const { protocol } = this.#engine.caller();
-    if (isLongTable(reply, protocol)) yield* pushingList(this.#stack, reply, protocol);
+    if (hasLongTable(reply, protocol)) yield* pushingReply(this.#stack, reply, protocol);
     else this.#answer(reply, isProtected);
   }
 

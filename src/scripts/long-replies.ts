@@ -1,7 +1,8 @@
 /** Long lists on their way into Lua and out of it, in steps. As replies.ts has them otherwise. */
 import { SHORT_ITEMS_MAX } from "../commands/collections/item-replies.js";
-import { LongList, type Reply } from "../commands/reply.js";
+import { LongList, MapReply, ProtocolReply, type Reply, Slice } from "../commands/reply.js";
 import { replyBytesOf, valueBytesOf } from "../commands/reply-encoding.js";
+import { joined } from "../core/lists.js";
 import { LIGHT_ITEMS_A_STEP, type Work } from "../core/work.js";
 import { GatheredItems } from "./gathered-items.js";
 import { isList, type Protocol, popReply, pushReply } from "./replies.js";
@@ -12,25 +13,48 @@ const STEPPED_DEPTH_MAX = 2;
 /** Few: while Lua's collector lags, it frees hundreds of strings for each one that is made. */
 const PUSHED_A_STEP = 64;
 
-/** Whether a script sees it as a plain table that takes steps to make. */
-export const isLongTable = (reply: Reply, protocol: Protocol): reply is LongList =>
-  reply instanceof LongList && (reply.form === "list" || protocol === 2);
+/** Of a reply that a script sees as a plain table. */
+function plainItemsOf(reply: Reply, protocol: Protocol): LongList | readonly Reply[] | undefined {
+  if (typeof reply !== "object" || reply instanceof Slice) return undefined;
+  if (Array.isArray(reply)) return reply as readonly Reply[];
+  if (reply instanceof LongList) return reply.form === "list" || protocol === 2 ? reply : undefined;
+  if (reply instanceof ProtocolReply)
+    return plainItemsOf(protocol === 3 ? reply.resp3 : reply.resp2, protocol);
+  return reply instanceof MapReply && protocol === 2 ? joined(reply.entries, (entry) => entry) : undefined;
+}
 
-/** Each step may be taken in another thread. The last leaves the table on top. */
-export function* pushingList(stack: LuaStack, list: LongList, protocol: Protocol): Work {
-  const itemsAStep = Math.ceil((PUSHED_A_STEP * list.length) / (list.length + list.innerItems));
-  stack.pushTable(list.length);
+/** Whether it takes steps to make: it is a long table, or has one inside, as the reply to `XREAD` may. */
+export function hasLongTable(reply: Reply, protocol: Protocol): boolean {
+  const items = plainItemsOf(reply, protocol);
+  return items instanceof LongList || items?.some((item) => hasLongTable(item, protocol)) === true;
+}
+
+/** As `pushReply`. Each step may be taken in another thread. The last leaves the value on top. */
+export function* pushingReply(stack: LuaStack, reply: Reply, protocol: Protocol): Work {
+  const items = hasLongTable(reply, protocol) ? plainItemsOf(reply, protocol) : undefined;
+  if (items === undefined) {
+    pushReply(stack, reply, protocol);
+    return;
+  }
+  stack.pushTable(items.length);
   const place = stack.keep();
   try {
-    for (let from = 0; from < list.length; from += itemsAStep) {
-      stack.lua.lua_rawgeti(stack.state, REGISTRY, place);
-      fill(stack, list, protocol, from, Math.min(from + itemsAStep, list.length));
-      stack.pop();
-      yield;
-    }
+    if (items instanceof LongList) yield* fillingLong(stack, place, items, protocol);
+    else yield* fillingOuter(stack, place, items, protocol);
     stack.lua.lua_rawgeti(stack.state, REGISTRY, place);
   } finally {
     stack.letGo(place);
+  }
+}
+
+/** `place`: of the table, in the registry. */
+function* fillingLong(stack: LuaStack, place: number, list: LongList, protocol: Protocol): Work {
+  const itemsAStep = Math.ceil((PUSHED_A_STEP * list.length) / (list.length + list.innerItems));
+  for (let from = 0; from < list.length; from += itemsAStep) {
+    stack.lua.lua_rawgeti(stack.state, REGISTRY, place);
+    fill(stack, list, protocol, from, Math.min(from + itemsAStep, list.length));
+    stack.pop();
+    yield;
   }
 }
 
@@ -38,6 +62,18 @@ function fill(stack: LuaStack, list: LongList, protocol: Protocol, from: number,
   for (let i = from; i < to; i += 1) {
     pushReply(stack, list.itemAt(i), protocol);
     stack.setItem(-2, i + 1);
+  }
+}
+
+/** The same of a table that has long ones inside. */
+function* fillingOuter(stack: LuaStack, place: number, items: readonly Reply[], protocol: Protocol): Work {
+  for (const [i, item] of items.entries()) {
+    yield* pushingReply(stack, item, protocol);
+    stack.lua.lua_rawgeti(stack.state, REGISTRY, place);
+    stack.lua.lua_insert(stack.state, -2);
+    stack.setItem(-2, i + 1);
+    stack.pop();
+    yield;
   }
 }
 

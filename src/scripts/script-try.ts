@@ -10,6 +10,7 @@ import { OK, PONG, type Reply, Slice } from "../commands/reply.js";
 import { runInSteps } from "../commands/run.js";
 import type { Publication, ScriptRun } from "../commands/script-runner.js";
 import { numberArg } from "../commands/spec.js";
+import { weightOfArguments } from "../commands/stepwise.js";
 import { COMMANDS, specOf } from "../commands/table.js";
 import { admitted, askedBy } from "../commands/transactions/admitted.js";
 import type { BundledCommand } from "../commands/transactions/bundle.js";
@@ -17,6 +18,7 @@ import { mayBeLongRead, readLong, readUpTo, StoppedRead } from "../commands/tran
 import { GivenUp } from "../commands/transactions/staged-view.js";
 import { outsideTransactions, runInTransaction } from "../commands/transactions/transact.js";
 import type { Args, CommandSpec, KeyValueView } from "../commands/types.js";
+import { BATCH_WEIGHT_MAX } from "../commands/weight.js";
 import { type Bytes, copyBytes, EMPTY_BYTES } from "../core/bytes.js";
 import { MinikeyError } from "../core/errors.js";
 import { listOf } from "../core/lists.js";
@@ -127,7 +129,7 @@ export class ScriptTry implements RunOptions {
 
   #runOnView({ spec, args }: BundledCommand): Reply | SteppedCommand {
     const view = this.#view;
-    if (spec.weigh !== undefined) return new SteppedCommand(runInSteps(spec, view, args));
+    if (mayBeHeavy(spec, args)) return new SteppedCommand(runInSteps(spec, view, args));
     if (!mayBeLongRead(view, spec, args)) return runInTransaction(spec, view, args);
     const reply = readUpTo(view, spec, args);
     return reply instanceof StoppedRead ? new SteppedCommand(readLong(spec, view, args)) : reply;
@@ -167,6 +169,9 @@ export class ScriptTry implements RunOptions {
     return notAllowed();
   }
 }
+
+const mayBeHeavy = (spec: CommandSpec, args: Args): boolean =>
+  spec.weigh !== undefined || (spec.steps !== undefined && weightOfArguments(spec, args) > BATCH_WEIGHT_MAX);
 
 /** The same time and the same seeds in each try. */
 function rulesOf({ valueBytesMax, nowMs }: KeyValueView, seed: number): AdmissionRules {

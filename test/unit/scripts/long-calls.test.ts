@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ByteWriter } from "../../../src/codec/byte-writer.js";
 import { spanOf } from "../../../src/collections/node.js";
-import { LongList, type Reply, Slice } from "../../../src/commands/reply.js";
+import { LongList, MapReply, PairsReply, type Reply, Slice } from "../../../src/commands/reply.js";
 import { encodeReply, replyBytesOf } from "../../../src/commands/reply-encoding.js";
 import { SlowScript } from "../../../src/commands/script-runner.js";
 import { latin1ToBytes } from "../../../src/core/bytes.js";
@@ -24,11 +24,24 @@ function* slowly(end: () => Reply): Work<Reply> {
 const missing = new Error("not at hand");
 const MEGABYTE = new Slice(latin1ToBytes("x".repeat(2 ** 20)), 0, 2 ** 20);
 
+const numbers = (): LongList => new LongList(ITEMS, 0, (i) => i + 1);
+/** As `XREAD` and `XINFO` answer. */
+const around = (list: Reply): Reply => [
+  new PairsReply([
+    ["short", [1, null]],
+    ["long", list],
+  ]),
+  new MapReply([["inner", [new MapReply([["long", list]])]]]),
+  "last",
+];
+
 /** By the name that a script calls. */
 const COMMANDS: Readonly<Record<string, () => Reply>> = {
   number: () => 7,
   failing: () => new MinikeyError("BAD_REQUEST", "late"),
-  list: () => new LongList(ITEMS, 0, (i) => i + 1),
+  list: numbers,
+  nested: () => around(numbers()),
+  "nested at once": () => around(numbers().toArray()),
   huge: () => new LongList(ITEMS, 0, (i) => new Slice(MEGABYTE.bytes, i, MEGABYTE.end)),
   throwing() {
     throw missing;
@@ -109,6 +122,16 @@ test("a long list takes steps on its way in", async () => {
   assert.ok(steps >= STEPS + ITEMS / 64, `${steps} steps`);
 });
 
+test("so does one inside other lists and maps", async () => {
+  const { inSteps, atOnce } = await open();
+  const encoding = (name: string, protocol: number) =>
+    `redis.setresp(${protocol}) return cjson.encode(redis.call('${name}'))`;
+  const { reply, steps } = inSteps(encoding("nested", 2));
+  assert.ok(encoded(reply) === encoded(atOnce(encoding("nested at once", 2))));
+  assert.ok(steps >= STEPS + (2 * ITEMS) / 64, `${steps} steps`);
+  assert.ok(encoded(atOnce(encoding("nested", 3))) === encoded(atOnce(encoding("nested at once", 3))));
+});
+
 test("a long reply takes steps on its way out, and is sent in parts", async () => {
   const { inSteps, atOnce } = await open();
   const made = "local t = cjson.decode('[' .. ('[\"ab\",1],'):rep(9999) .. '\"c\"]')";
@@ -154,9 +177,12 @@ test("the texts in a long reply count towards a transaction's limit", async () =
 
 test("Lua keeps nothing of a call that is given up at any step, or is too slow to run at once", async (t) => {
   const { lua, clock, optionsOf } = await open();
-  const options = optionsOf("return pcall(function() return redis.call('list') end)");
+  const both = ["list", "nested"].map((name) =>
+    optionsOf(`return pcall(function() return redis.call('${name}') end)`),
+  );
   const kept = countKept(t);
   for (let steps = 1; steps < STEPS + ITEMS / 1_024; steps += 3) {
+    const options = both[steps % 2];
     const script = new RunningScript(options);
     for (let i = 0; i < steps; i += 1) assert.equal(lua.step(script), undefined);
     lua.giveUp(script);

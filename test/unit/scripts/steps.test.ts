@@ -217,6 +217,7 @@ test("it pauses amid long reads and heavy commands, which give what they give at
     "'ZUNIONSTORE', 'u', 1, 'z'",
     "'LPOS', 'l', 9000",
     "'LREM', 'l', 0, 8999",
+    "'HDEL', 'h', unpack(cjson.decode('[' .. ('1,'):rep(2000) .. '2]'))",
   ]) {
     for (const protocol of [2, 3]) {
       const source = `redis.setresp(${protocol}) local reply = redis.call(${command})
@@ -227,6 +228,17 @@ test("it pauses amid long reads and heavy commands, which give what they give at
       assert.ok(turns > 8, `${command}: ${turns} turns`);
     }
   }
+});
+
+test("it pauses while the entries of a long XREAD go into Lua, as for those of an XRANGE", async () => {
+  const { begin, newView } = await open(1 / 64);
+  const view = newView();
+  atOnce(begin("for i = 1, 9000 do redis.call('XADD', 'x', i, 'f', i) end").steps(view));
+  const [range, read] = ["('XRANGE', 'x', '-', '+')", "('XREAD', 'STREAMS', 'x', 0)[1][2]"].map((call) =>
+    inTurns([begin(`local all = redis.call${call} return {#all, all[9000]}`).steps(view)]),
+  );
+  assert.deepEqual(read.replies, [[9_000, ["9000-0", ["f", "9000"]]]]);
+  assert.ok(range.turns > 8 && read.turns >= range.turns, `${read.turns} and ${range.turns} turns`);
 });
 
 test("XREAD takes none of its words for a key, also where a large collection has that name", async () => {

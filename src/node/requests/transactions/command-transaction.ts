@@ -7,7 +7,7 @@ import { type BundledCommand, possibleKeys } from "../../../commands/transaction
 import type { StagedView } from "../../../commands/transactions/staged-view.js";
 import { runInTransaction } from "../../../commands/transactions/transact.js";
 import type { Args, CommandSpec, EventRecorder, KeyValueView, Slices } from "../../../commands/types.js";
-import { TURN_WEIGHT_MAX, weightOn } from "../../../commands/weight.js";
+import { isBundle, TURN_WEIGHT_MAX, weightOn } from "../../../commands/weight.js";
 import { assert } from "../../../core/assert.js";
 import type { Key } from "../../../core/bytes.js";
 import { ITEMS_A_QUEUED_STEP } from "../../../core/step-queue.js";
@@ -101,6 +101,7 @@ export class CommandTransaction implements Transaction {
   run(view: KeyValueView): Reply {
     const { spec, args } = this.#asked;
     try {
+      if (this.#needsSlicesOn(view)) throw new SlowScript();
       if (this.#log === undefined) return runInTransaction(spec, view, args);
       this.#lastReply = this.#log.recordAttempt(view, () => runInTransaction(spec, view, args));
       return this.#lastReply;
@@ -108,6 +109,12 @@ export class CommandTransaction implements Transaction {
       this.isLong ||= error instanceof SlowScript;
       throw error;
     }
+  }
+
+  /** A `MULTI` with a script, or that lists keys, takes steps only in slices. */
+  #needsSlicesOn(view: KeyValueView): boolean {
+    const { spec, args } = this.#asked;
+    return spec.slices !== undefined && isBundle(spec) && weightOn(view, spec, args) > TURN_WEIGHT_MAX;
   }
 
   onRepeat(): void {
