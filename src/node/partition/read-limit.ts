@@ -18,6 +18,11 @@ export class ReadLimit {
     this.#bytesMax = bytesMax;
   }
 
+  /** Of the leaves that were read since `reset`. */
+  get sizeBytes(): number {
+    return this.#sizeBytes;
+  }
+
   /** For the next read. */
   reset(): void {
     this.#items = 0;

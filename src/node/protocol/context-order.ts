@@ -138,6 +138,7 @@ export class ContextOrder {
   #countsRewrites = true;
   /** Since no read was under way. */
   #walkedBytes = 0;
+  #searchBytes = WALKED_BYTES_MAX;
   #lastTransaction: TransactionPlace | undefined;
   #inLanes: EarlierRequests | undefined;
 
@@ -195,6 +196,16 @@ export class ContextOrder {
   /** A read that has started goes through so much of a value. Beyond the bound no write starts until all reads are answered. */
   noteWalked(sizeBytes: number): void {
     this.#walkedBytes += sizeBytes;
+  }
+
+  /** What its next search is expected to go through (requests/reads/searches.ts). */
+  get searchBytes(): number {
+    return this.#searchBytes;
+  }
+
+  /** A search has gone through so much. The expectation rises at once, and falls by and by. */
+  noteSearched(sizeBytes: number): void {
+    this.#searchBytes = Math.max(Math.min(sizeBytes, WALKED_BYTES_MAX), this.#searchBytes >> 1);
   }
 
   /** A write has run out of time. Those that wait start together: else they would, too, a few at a time. */

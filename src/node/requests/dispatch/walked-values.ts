@@ -2,17 +2,14 @@
  * A read before a later write of its connection is carried out at its place, whatever time the turn has left
  * (writes/write-places.ts). Of fields of large documents, or searches in large collections, that may be seconds' work. So the
  * context is told what its reads go through, and beyond a bound its next write waits for them, while they take turns with others.
+ *
+ * A search is expected to be like the last ones of its context. One that turns out longer takes steps (reads/read-runner.ts).
  */
-import { isSearch, weightOfLongRead } from "../../../commands/transactions/long-reads.js";
-import { weightOn } from "../../../commands/weight.js";
 import type { GroupId } from "../../../core/ids.js";
+import { isWeighedRead, LARGE_BYTES, mayEndEarly, walkedBytesMax } from "../reads/searches.js";
 import type { Requests } from "../requests.js";
 import type { PlacedCommand } from "./placed-command.js";
 
-/** Hundreds of smaller ones fit a turn. */
-const LARGE_BYTES = 32 * 1024;
-/** So much of a document takes as long as an argument. */
-const BYTES_A_WEIGHT = 2 * 1024;
 /** To look at a document may be to copy it, so one stands for the next few: 0 to 15 in turn, as reads may repeat in a pattern. */
 const SKIPPED_LOOKS_MAX = 15;
 
@@ -36,13 +33,14 @@ export class WalkedValues {
   }
 
   /** Of a document that would take as long. */
-  #searchedBytes({ spec, args }: PlacedCommand, group: GroupId): number {
-    if (spec.weigh === undefined && !isSearch(spec)) return 0;
+  #searchedBytes({ spec, args, context }: PlacedCommand, group: GroupId): number {
+    if (!isWeighedRead(spec)) return 0;
     const view = this.#requests.replica(group)?.readable?.view;
     if (view === undefined) return 0;
-    return (
-      BYTES_A_WEIGHT * (isSearch(spec) ? weightOfLongRead(view, spec, args) : weightOn(view, spec, args))
-    );
+    const bytesMax = walkedBytesMax(view, spec, args);
+    if (!mayEndEarly(spec) || context.order === undefined) return bytesMax;
+    // Each counts, so that only so many stand before a write: all of them may turn out long.
+    return Math.min(bytesMax, Math.max(LARGE_BYTES, context.order.searchBytes));
   }
 
   #documentBytes({ args }: PlacedCommand, group: GroupId): number {

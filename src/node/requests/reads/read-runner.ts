@@ -4,6 +4,9 @@
  * Large answers are spread over turns (reply-budget.ts). A read that is put off could be carried out by then, and so
  * may be at any time: but before a later write of its own connection is applied. Then only its answer waits. So does
  * that of a long range, which is read in steps (stepped-reads.ts).
+ *
+ * A write does not wait for searches that are expected to be short (dispatch/walked-values.ts). Those before it that do not fit
+ * its turn after all take steps, too, and need no permit.
  */
 import type { Reply } from "../../../commands/reply.js";
 import { Args } from "../../../commands/types.js";
@@ -11,13 +14,15 @@ import { EMPTY_BYTES } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";
 import type { GroupId } from "../../../core/ids.js";
 import type { PartitionMachine } from "../../partition/partition-machine.js";
+import type { ContextOrder } from "../../protocol/context-order.js";
 import { answer } from "../../protocol/pending.js";
 import { type Refusal, refusalError } from "../../protocol/refusal.js";
 import type { WritePlaces } from "../writes/write-places.js";
 import { KeptReplies } from "./kept-replies.js";
-import type { ReadBatch } from "./read-batch.js";
+import type { BatchedRead, ReadBatch } from "./read-batch.js";
 import type { ReaderHost } from "./reader-host.js";
 import { isTimed } from "./reply-budget.js";
+import { mayBeLongSearch, mayEndEarly } from "./searches.js";
 import { NEEDS_STEPS } from "./stepped-reads.js";
 
 type RunnerHost = Pick<
@@ -53,7 +58,8 @@ export class ReadRunner {
   tryAtPlace(batch: ReadBatch, i: number, machine: PartitionMachine): Refusal | undefined {
     const { replyBudget } = this.#host;
     const { group } = this.#reader;
-    if (!replyBudget.mayRead(batch.ownerOf(i)) && !batch.isOvertaken(i, group)) {
+    const hasTime = replyBudget.mayRead(batch.ownerOf(i));
+    if (!hasTime && !batch.isOvertaken(i, group)) {
       this.putOff(batch, i);
       return undefined;
     }
@@ -63,10 +69,11 @@ export class ReadRunner {
     // `WATCH` would take a later purge for a change, and so waits for it.
     const isWatch = spec.name === "KEYVERSION" && !batch.isOvertaken(i, group);
     if (isWatch && machine.overdueKeys(spec, this.args, 0).length > 0) return "unreachable";
-    const reply = this.#read(batch, i, machine, 0);
+    const reply = this.#read(batch, i, machine, 0, hasTime);
     if (reply !== NEEDS_STEPS) this.#answerAtPlace(batch, i, reply);
     else if (!batch.isOvertaken(i, group)) this.#beginStepsOrWait(batch, i, machine);
-    else if (this.#host.steppedReads.permits.hasFree) this.#beginSteps(batch, i, machine);
+    else if (this.#host.steppedReads.permits.hasFree || mayEndEarly(spec))
+      this.#beginSteps(batch, i, machine);
     else this.#answerAtPlace(batch, i, machine.read(spec, this.args, 0));
     return undefined;
   }
@@ -85,7 +92,7 @@ export class ReadRunner {
     // While a purge is under way it is not worked out in vain, at each try.
     if (batch.purging?.size && this.#purge(batch, machine.overdueKeys(spec, this.args, nowMs))) return false;
     const { dueKeysMet } = machine.view;
-    const reply = this.#read(batch, i, machine, nowMs);
+    const reply = this.#read(batch, i, machine, nowMs, true);
     const mayMeetDueKey = reply === NEEDS_STEPS || machine.view.dueKeysMet > dueKeysMet;
     if (mayMeetDueKey && this.#purge(batch, machine.overdueKeys(spec, this.args, nowMs))) return false;
     if (reply === NEEDS_STEPS) this.#beginStepsOrWait(batch, i, machine);
@@ -94,17 +101,39 @@ export class ReadRunner {
     return true;
   }
 
-  /** The command that is loaded. */
-  #read(batch: ReadBatch, i: number, machine: PartitionMachine, nowMs: number): Reply | typeof NEEDS_STEPS {
+  /** The command that is loaded. `hasTime`: its owner has not had its share of the turn. */
+  #read(
+    batch: ReadBatch,
+    i: number,
+    machine: PartitionMachine,
+    nowMs: number,
+    hasTime: boolean,
+  ): Reply | typeof NEEDS_STEPS {
     const hasNoPlace =
       this.#reader.writes.appliedElsewhere > batch.reads[i].place && batch.isOvertaken(i, this.#reader.group);
     if (hasNoPlace) return refusalError("unreachable");
     const { spec, sink } = batch.reads[i];
     if (!isTimed(spec) && this.#host.preloader?.isCold !== true) return machine.read(spec, this.args, nowMs);
+    const searcher = this.#searcherOf(batch.reads[i], machine, nowMs);
+    if (searcher !== undefined && !hasTime) return NEEDS_STEPS;
+    const { steppedReads } = this.#host;
     const startMs = this.#host.monotonicMs();
-    const reply = this.#host.steppedReads.tryAtOnce(machine, spec, this.args, nowMs, sink);
+    const reply =
+      searcher === undefined
+        ? steppedReads.tryAtOnce(machine, spec, this.args, nowMs, sink)
+        : steppedReads.trySearch(machine, spec, this.args, nowMs, searcher);
     this.#host.replyBudget.noteWork(batch.ownerOf(i), this.#host.monotonicMs() - startMs);
     return reply;
+  }
+
+  /** The context of the command that is loaded, if that is a search that may be long and can take steps. */
+  #searcherOf(
+    { spec, context }: BatchedRead,
+    machine: PartitionMachine,
+    nowMs: number,
+  ): ContextOrder | undefined {
+    const isLong = machine.view.pages.areLasting && mayBeLongSearch(machine.viewAt(nowMs), spec, this.args);
+    return isLong ? context?.order : undefined;
   }
 
   #beginStepsOrWait(batch: ReadBatch, i: number, machine: PartitionMachine): void {

@@ -17,15 +17,17 @@ import type { BackgroundWork } from "../../pacing/background-work.js";
 import { MomentView } from "../../partition/moment-view.js";
 import type { PartitionMachine } from "../../partition/partition-machine.js";
 import { BEYOND_LIMIT, ReadLimit } from "../../partition/read-limit.js";
+import type { ContextOrder } from "../../protocol/context-order.js";
 import type { ReadOwner, ReplySink, RequestContext } from "../../protocol/database.js";
 import { answer } from "../../protocol/pending.js";
 import { nodeStopping } from "../../protocol/refusal.js";
 import { TOO_LONG } from "../long-replies/frames.js";
 import type { TurnClock } from "./put-off-reads.js";
 import { ownerOf, type ReplyBudget } from "./reply-budget.js";
+import { BYTES_A_PAGE_BYTE, SEARCHED_PAGE_BYTES_MAX } from "./searches.js";
 import { StepPermits } from "./step-permits.js";
 
-/** All may have to be finished in one turn, as at a `FLUSHDB`. Further reads wait for a permit. */
+/** All may have to be finished in one turn, as at a `FLUSHDB`. Further reads wait for a permit, if they can. */
 const READS_MAX = 4;
 
 /** In place of a reply: the read has not been carried out, and is to `begin`. */
@@ -80,6 +82,7 @@ export class SteppedReads {
   readonly #host: SteppedReadsHost;
   readonly #budget: Pick<ReplyBudget, "hold">;
   readonly #limit: ReadLimit;
+  readonly #searchLimit: ReadLimit;
   /** The oldest first. */
   readonly #reads: SteppedRead[] = [];
 
@@ -88,6 +91,7 @@ export class SteppedReads {
     this.#budget = budget;
     this.permits = new StepPermits(host.clock, budget, () => READS_MAX - this.#reads.length);
     this.#limit = new ReadLimit(host.shortReadBytesMax);
+    this.#searchLimit = new ReadLimit(host.shortReadBytesMax ?? SEARCHED_PAGE_BYTES_MAX);
   }
 
   get pending(): number {
@@ -105,29 +109,23 @@ export class SteppedReads {
     const hasSteps = (spec.readInSteps ?? spec.steps) !== undefined;
     const inPlaceOfLong = hasSteps ? insteadOfLongRead(machine, sink?.owner) : undefined;
     if (inPlaceOfLong === undefined) return machine.read(spec, args, nowMs);
-    if (spec.readInSteps !== undefined) return this.#tryRange(machine, spec, args, nowMs, inPlaceOfLong);
+    if (spec.readInSteps !== undefined)
+      return tryWithin(this.#limit, machine, spec, args, nowMs, inPlaceOfLong);
     const isHeavy = weightOn(machine.viewAt(nowMs), spec, args) > TURN_WEIGHT_MAX;
     return isHeavy ? inPlaceOfLong : machine.read(spec, args, nowMs);
   }
 
-  #tryRange<Long>(
+  /** The same of a search that may be long, while the pages `areLasting`. Its context learns what it has gone through. */
+  trySearch(
     machine: PartitionMachine,
     spec: CommandSpec,
     args: Args,
     nowMs: number,
-    inPlaceOfLong: Long,
-  ): Reply | Long {
-    const { pages } = machine.view;
-    this.#limit.reset();
-    pages.readLimit = this.#limit;
-    try {
-      return machine.read(spec, args, nowMs);
-    } catch (error) {
-      if (error !== BEYOND_LIMIT) throw error;
-      return inPlaceOfLong;
-    } finally {
-      pages.readLimit = undefined;
-    }
+    order: ContextOrder,
+  ): Reply | typeof NEEDS_STEPS {
+    const reply = tryWithin(this.#searchLimit, machine, spec, args, nowMs, NEEDS_STEPS);
+    order.noteSearched(BYTES_A_PAGE_BYTE * this.#searchLimit.sizeBytes);
+    return reply;
   }
 
   /**
@@ -151,7 +149,7 @@ export class SteppedReads {
     return true;
   }
 
-  /** Right behind `tryAtOnce`, whose time it goes by, with a permit. It is answered in a later turn. */
+  /** It goes by the time that the machine's view was given last, as by `tryAtOnce`. It is answered in a later turn. */
   begin(
     machine: PartitionMachine,
     spec: CommandSpec,
@@ -187,6 +185,27 @@ export class SteppedReads {
       read.finish(refusal);
       read.onReply(refusal);
     }
+  }
+}
+
+function tryWithin<Long>(
+  limit: ReadLimit,
+  machine: PartitionMachine,
+  spec: CommandSpec,
+  args: Args,
+  nowMs: number,
+  inPlaceOfLong: Long,
+): Reply | Long {
+  const { pages } = machine.view;
+  limit.reset();
+  pages.readLimit = limit;
+  try {
+    return machine.read(spec, args, nowMs);
+  } catch (error) {
+    if (error !== BEYOND_LIMIT) throw error;
+    return inPlaceOfLong;
+  } finally {
+    pages.readLimit = undefined;
   }
 }
 

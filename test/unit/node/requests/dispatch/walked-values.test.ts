@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { RedisConnections } from "../../../../../sim/library/redis-connection.js";
 import { listOf } from "../../../../../src/core/lists.js";
+import { PartitionMachine } from "../../../../../src/node/partition/partition-machine.js";
 import { CommandStarter } from "../../../../../src/node/requests/dispatch/command-starter.js";
 import type { PlacedCommand } from "../../../../../src/node/requests/dispatch/placed-command.js";
 import { ReadBatch } from "../../../../../src/node/requests/reads/read-batch.js";
@@ -10,7 +11,10 @@ import { outcomeOf, pass, startedCluster } from "../../scenario.js";
 
 const READS = 40;
 
-/** Sends the pipeline once `filling` is carried out. `readsAtWrites`: how many reads were done when each write started. */
+/**
+ * Sends the pipeline once `filling` is carried out. `readsAtWrites`: how many reads were done when each write started.
+ * `triedAtOnce`: how many were begun outside of steps.
+ */
 async function observe(t: TestContext, filling: readonly string[][], pipeline: readonly string[][]) {
   const cluster = await startedCluster({ distanceMs: 5 });
   const connections = new RedisConnections(cluster);
@@ -28,7 +32,8 @@ async function observe(t: TestContext, filling: readonly string[][], pipeline: r
     if (command.spec.access === "write") readsAtWrites.push(reads.callCount());
     start.call(this, command);
   });
-  return { answers: await send(pipeline), readsAtWrites };
+  const atOnce = t.mock.method(PartitionMachine.prototype, "read").mock;
+  return { answers: await send(pipeline), readsAtWrites, triedAtOnce: atOnce.callCount() };
 }
 
 for (const [textLength, waits] of [
@@ -78,5 +83,73 @@ for (const [pending, waits] of [
     const { answers, readsAtWrites } = await observe(t, filling, pipeline);
     assert.deepEqual(answers, [...listOf(READS, () => []), 1]);
     assert.deepEqual(readsAtWrites, [waits ? READS : 0]);
+  });
+}
+
+const PAIRS = 200;
+/** So often the writes have waited for reads. */
+const roundsOf = (readsAtWrites: readonly number[]): number => new Set(readsAtWrites).size;
+
+const LONG_LENGTH = 70_000;
+const LONG_LIST = listOf(LONG_LENGTH / 1_000, (i) => [
+  "RPUSH",
+  "list",
+  ...listOf(1_000, (j) => `element:${1_000 * i + j}`),
+]);
+const EARLY_SEARCHES = listOf(READS, () => ["LPOS", "list", "element:0"]);
+
+test("writes seldom wait for searches of a long list that end early", async (t) => {
+  const pairs = listOf(PAIRS, (i) => [
+    ["LPUSH", "list", `new:${i}`],
+    ["LPOS", "list", `new:${i}`],
+  ]);
+  const { answers, readsAtWrites } = await observe(t, LONG_LIST, pairs.flat());
+  assert.deepEqual(answers, listOf(PAIRS, (i) => [LONG_LENGTH + i + 1, 0]).flat());
+  assert.ok(roundsOf(readsAtWrites) <= 5, `${roundsOf(readsAtWrites)} rounds`);
+});
+
+test("writes seldom wait for searches among many pending entries that end early", async (t) => {
+  const filling = [
+    ...listOf(2_000, (i) => ["XADD", "jobs", `${i + 1}`, "field", "value"]),
+    ["XGROUP", "CREATE", "jobs", "g", "0"],
+    ["XREADGROUP", "GROUP", "g", "c", "STREAMS", "jobs", ">"],
+  ];
+  const pairs = listOf(PAIRS, (i) => [
+    ["XPENDING", "jobs", "g", "IDLE", "1", "-", "+", "1"],
+    ["XACK", "jobs", "g", `${i + 1}`],
+  ]);
+  const { answers, readsAtWrites } = await observe(t, filling, pairs.flat());
+  assert.deepEqual(
+    (answers as unknown[]).map((answer) => (Array.isArray(answer) ? answer.flat()[0] : answer)),
+    listOf(PAIRS, (i) => [`${i + 1}-0`, 1]).flat(),
+  );
+  assert.ok(roundsOf(readsAtWrites) <= 10, `${roundsOf(readsAtWrites)} rounds`);
+});
+
+test("searches that turn out long after short ones take steps, and show nothing of the write behind them", async (t) => {
+  const read = ["LPOS", "list", "new"];
+  const pipeline = [...listOf(READS, () => read), ["RPUSH", "list", "new"]];
+  const { answers, readsAtWrites, triedAtOnce } = await observe(
+    t,
+    [...LONG_LIST, ...EARLY_SEARCHES],
+    pipeline,
+  );
+  assert.deepEqual(answers, [...listOf(READS, () => null), LONG_LENGTH + 1]);
+  assert.deepEqual(readsAtWrites, [0]);
+  assert.equal(triedAtOnce, 1);
+});
+
+const WAITS: readonly (readonly [when: string, before: string[][], count: number])[] = [
+  ["again after a long one", [...EARLY_SEARCHES, ["LPOS", "list", "absent"]], READS],
+  ["after short ones in a short list", listOf(READS, () => ["LPOS", "short", "a"]), READS],
+  ["that are very many, however short the last ones were", EARLY_SEARCHES, PAIRS],
+];
+
+for (const [when, before, count] of WAITS) {
+  test(`a write waits for searches ${when}`, async (t) => {
+    const pipeline = [...listOf(count, () => ["LPOS", "list", "element:0"]), ["RPUSH", "list", "new"]];
+    const filling = [...LONG_LIST, ["RPUSH", "short", "a"], ...before];
+    const { readsAtWrites } = await observe(t, filling, pipeline);
+    assert.deepEqual(readsAtWrites, [count]);
   });
 }
