@@ -2,8 +2,8 @@
  * One client's connection: reads its commands, and ends it. Commands are passed on as they are parsed, so that a pipeline of
  * them is carried out together; reply-stream.ts puts their replies in order.
  *
- * Bounds: no more commands are read at the limits of flow-limits.ts, or while the node has too much to do. A client that lets
- * `outputBytesMax` pile up is disconnected, and the replies that still come for it are discarded.
+ * Bounds: no more commands are read at the limits of flow-limits.ts, during a break (local/local-breaks.ts), or while the node has
+ * too much to do. A client that lets `outputBytesMax` pile up is disconnected, and the replies that still come for it are discarded.
  */
 import { hasArity } from "../../commands/check.js";
 import { wrongArity } from "../../commands/errors.js";
@@ -32,7 +32,8 @@ import { KEPT_BYTES_PAUSE, OUTPUT_BYTES_PAUSE } from "./flow-limits.js";
 import { Forwarded } from "./forwarded.js";
 import { GoneSocket } from "./gone-socket.js";
 import { CLOSE_LINGER_MS, Departure, type Leaver } from "./leaving.js";
-import type { Client } from "./local/services.js";
+import { LocalBreaks, mayBeCostly } from "./local/local-breaks.js";
+import type { Client, LocalOutcome } from "./local/services.js";
 import { type RequestHandler, RequestParser } from "./parsing/parser.js";
 import { InTurn } from "./replies/in-turn.js";
 import type { PendingReply } from "./replies/pending-reply.js";
@@ -45,6 +46,7 @@ export class Connection implements RequestHandler, Recipient, Client, Leaver {
   readonly #host: ConnectionHost;
   socket: ClientSocket;
   isSecure = false;
+  readonly breaks: LocalBreaks;
   readonly #parser: RequestParser;
   readonly #replies: ReplyStream;
   readonly #blockedInput: BlockedInput;
@@ -63,6 +65,7 @@ export class Connection implements RequestHandler, Recipient, Client, Leaver {
     this.#host = host;
     this.socket = socket;
     this.session = session;
+    this.breaks = new LocalBreaks(host.clock);
     this.#replies = new ReplyStream(host, this);
     this.session.context.isClientBehind = (sink) =>
       this.#departure === undefined && this.#replies.isClientBehind(sink);
@@ -203,7 +206,7 @@ export class Connection implements RequestHandler, Recipient, Client, Leaver {
     }
     const measure = this.#measureOf(spec);
     const keptArgs = this.#host.slowLog.keep(measure, args);
-    const reply = this.#host.runLocal(this, spec, args);
+    const reply = mayBeCostly(spec) ? this.#runTimed(spec, args) : this.#host.runLocal(this, spec, args);
     if (reply instanceof InTurn) {
       this.#enqueue(measure, keptArgs).task = reply;
       reply.whenReady(() => this.#replies.beginTasks());
@@ -222,6 +225,11 @@ export class Connection implements RequestHandler, Recipient, Client, Leaver {
     }
     this.#count(measure, this.#arrivedUs, reply ?? null, keptArgs);
     if (reply !== undefined) this.#reply(reply);
+  }
+
+  /** Apart from `#runLocal`, where V8 would make room for the closure at each call. */
+  #runTimed(spec: CommandSpec, args: Args): LocalOutcome {
+    return this.breaks.spend(() => this.#host.runLocal(this, spec, args));
   }
 
   /** Waits with the next commands until this one is answered by what is returned: see `Answer`. */
@@ -327,6 +335,7 @@ export class Connection implements RequestHandler, Recipient, Client, Leaver {
     return (
       this.#held ||
       this.#replies.isFull ||
+      this.breaks.mustWait(this.#wake) ||
       order?.isPausedUntil(this.#wake) === true ||
       (order?.keptBytes ?? 0) >= KEPT_BYTES_PAUSE ||
       (order?.isCrowded === true && order.hasWaiting) ||

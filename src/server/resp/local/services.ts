@@ -19,10 +19,12 @@ import type { InSteps } from "../in-steps.js";
 import type { InTurn } from "../replies/in-turn.js";
 import type { Session } from "../session.js";
 import type { SubscriptionsHost } from "../subscriptions.js";
+import type { LocalBreaks } from "./local-breaks.js";
 
 /** A connection as commands see it. */
 export interface Client {
   readonly session: Session;
+  readonly breaks: Pick<LocalBreaks, "spend" | "mustWait">;
   readonly inputBytes: number;
   readonly outputBytes: number;
   /** Commands whose replies are not written yet. For a command's handler: those before it. */
@@ -44,6 +46,7 @@ const doNothing = (): void => undefined;
 /** Of a single command, over HTTP or from the program that the node is in. */
 export const withoutConnection = (session: Session): Client => ({
   session,
+  breaks: { spend: (work) => work(), mustWait: () => false },
   inputBytes: 0,
   outputBytes: 0,
   pendingCount: 0,

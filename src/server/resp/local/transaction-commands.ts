@@ -126,7 +126,7 @@ const exec =
     if (isLong || waits) return execInSteps(services, client, transaction, execution);
     for (const command of commands) execution.add(command);
     if (!bundle.isEmpty && !execution.hasLocalCommands) return new ForwardedExec(execution);
-    return forData.length < commands.length ? execInTurn(services, context, execution) : execution.finish([]);
+    return forData.length < commands.length ? execInTurn(services, client, execution) : execution.finish([]);
   };
 
 const holdsUp = (command: QueuedCommand): boolean => isInfo(command) || changesSettings(command);
@@ -152,18 +152,18 @@ class ForwardedExec extends Forwarded {
 }
 
 /** Commands of the node are for when all before them have taken effect: a PUBLISH tells others of it. */
-function execInTurn(services: LocalServices, context: RequestContext, execution: Execution): InTurn {
+function execInTurn(services: LocalServices, { session, breaks }: Client, execution: Execution): InTurn {
   const { bundle } = execution;
   let reply: Reply = [];
-  const asked = bundle.isEmpty ? undefined : askThis(services, context, makeArgs(bundle.words));
+  const asked = bundle.isEmpty ? undefined : askThis(services, session.context, makeArgs(bundle.words));
   const ready = asked?.then((replies) => {
     reply = replies;
   });
   return new InTurn(
-    () => execution.finish(reply),
+    () => breaks.spend(() => execution.finish(reply)),
     ready,
     () => execution.publish(reply),
-    services.database.pubsub.mustWait,
+    (goOn) => breaks.mustWait(goOn) || services.database.pubsub.mustWait(goOn),
   );
 }
 
