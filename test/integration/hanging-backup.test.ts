@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { withCluster } from "../support/cluster.js";
+import { type Cluster, type ClusterNode, withCluster } from "../support/cluster.js";
 import { packageRoot } from "../support/repository.js";
 import { runMinikey } from "../support/run-minikey.js";
 import { makeTempDir } from "../support/temp-dir.js";
@@ -32,15 +32,35 @@ function makeHanging(t: TestContext) {
   return { directory, environment: { NODE_OPTIONS: `--require ${JSON.stringify(preload)}` } };
 }
 
+/** The only node, once its backup hangs. */
+async function scheduleIn(directory: string, cluster: Cluster): Promise<ClusterNode> {
+  const node = cluster.node("n1");
+  const schedule = ["backup", directory, "--every", "1h", "--connect", cluster.addresses[0]];
+  assert.equal((await runMinikey(schedule)).status, 0);
+  await waitFor("the backup hangs", () => node.lifeLog.includes("the directory hangs"));
+  return node;
+}
+
 test("SIGTERM ends a node whose scheduled backup hangs", async (t) => {
   const { directory, environment } = makeHanging(t);
   await withCluster({ nodes: 1, partitions: 1, environment }, async (cluster) => {
-    const node = cluster.node("n1");
-    const schedule = ["backup", directory, "--every", "1h", "--connect", cluster.addresses[0]];
-    assert.equal((await runMinikey(schedule)).status, 0);
-    await waitFor("the backup hangs", () => node.lifeLog.includes("the directory hangs"));
+    const node = await scheduleIn(directory, cluster);
     assert.deepEqual(await cluster.stop("n1"), { code: null, signal: "SIGTERM" });
     assert.match(node.lifeLog, /stops without waiting for a backup.*has stopped, but a file system/s);
+  });
+});
+
+test("a second Ctrl-C ends it, too", async (t) => {
+  const { directory, environment } = makeHanging(t);
+  await withCluster({ nodes: 1, partitions: 1, environment }, async (cluster) => {
+    const node = await scheduleIn(directory, cluster);
+    // Those that follow the first too soon are the same wish.
+    await waitFor("a second Ctrl-C is taken", () => {
+      if (node.isRunning) node.signal("SIGINT");
+      return node.lifeLog.includes("stopped at once");
+    });
+    await waitFor("the process has ended", () => !node.isRunning);
+    assert.deepEqual(await node.exited, { code: null, signal: "SIGTERM" });
   });
 });
 

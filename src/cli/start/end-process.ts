@@ -1,5 +1,5 @@
 /**
- * Ends the process of a node that has stopped.
+ * Ends the process of a node that has stopped, or is not to be waited for.
  *
  * `process.exit` waits for Node.js's pool of threads, and so for every call to a file system: for ever when that is NFS
  * without its server. Only a signal ends such a process.
@@ -10,8 +10,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 const FILE_CALLS_WAIT_MS = 1_000;
 const POLL_MS = 10;
 
-/** With status 0; by SIGTERM when a call to a file system does not return, after `onHanging`. */
-export async function endProcess(onHanging: () => void): Promise<never> {
+/** With that status; by SIGTERM when a call to a file system does not return, after `onHanging`. */
+export async function endProcess(status: number, onHanging: () => void): Promise<never> {
   const untilMs = performance.now() + FILE_CALLS_WAIT_MS;
   while (hasFileCalls() && performance.now() < untilMs) await sleep(POLL_MS);
   if (hasFileCalls()) {
@@ -20,7 +20,7 @@ export async function endProcess(onHanging: () => void): Promise<never> {
     process.kill(process.pid, "SIGTERM");
   }
   // Also for the first process of a container, which no signal of its own ends.
-  return process.exit(0);
+  return process.exit(status);
 }
 
 const hasFileCalls = (): boolean =>

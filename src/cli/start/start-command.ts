@@ -61,7 +61,7 @@ class Lifetime {
       stop: () => this.#stop("stopping"),
       stopAtOnce: () => {
         note("stopped at once");
-        process.exit(1);
+        endProcess(1, () => note("a file system does not answer: ending by SIGTERM")).catch(exitWith);
       },
     });
     onNpmGone(() => this.#stop("npm is gone"));
@@ -84,6 +84,6 @@ class Lifetime {
     if (this.#server === undefined) process.exit(0);
     const onHanging = () =>
       note("the node has stopped, but a file system does not answer: ending by SIGTERM");
-    this.#server.stop().then(() => endProcess(onHanging), exitWith);
+    this.#server.stop().then(() => endProcess(0, onHanging), exitWith);
   }
 }
