@@ -92,6 +92,23 @@ test("a token stands for its user over HTTP", async () => {
   );
 });
 
+test("a user who may only write puts a collection over HTTP, and cannot get it", async () => {
+  await withCluster({ nodes: 1, partitions: 2 }, async (cluster) => {
+    const admin = await cluster.resp("n1");
+    await admin.call("ACL", "SETUSER", "feed", "on", ">secret", "%W~log:*", "+@all");
+    const authorization = `Basic ${Buffer.from("feed:secret").toString("base64")}`;
+    const headers = { authorization, "content-type": "application/json" };
+    const statusOf = async (key: string, init: RequestInit): Promise<number> =>
+      (await fetch(`${cluster.http("n1")}/kv/${key}`, { ...init, headers })).status;
+    const put = { method: "PUT", body: JSON.stringify({ type: "list", value: ["a", "b"] }) };
+    assert.equal(await statusOf("log:1", put), 201);
+    assert.equal(await statusOf("log:1", put), 200);
+    assert.equal(await statusOf("log:1", {}), 403);
+    assert.equal(await statusOf("other", put), 403);
+    assert.deepEqual(await admin.call("LRANGE", "log:1", "0", "-1"), ["a", "b"]);
+  });
+});
+
 test("status logs in, and a user with few rights has the library's calls for them", async () => {
   await withCluster(
     { nodes: 1, partitions: 2, environment: { MINIKEY_PASSWORD: PASSWORD } },

@@ -194,6 +194,8 @@ export const WHOLE_COMMANDS: readonly CommandSpec[] = [
     opcode: 181,
     arity: -8,
     keys: ONE_KEY,
+    // Of what the key holds it tells no more than `KV.PUT` and `RPUSH` do: its version and its size.
+    keyAccess: ["RW update"],
     routing: "single",
     access: "write",
     eventual: refuseByName,

@@ -90,10 +90,12 @@ describe("a user's rights", () => {
     });
   });
 
-  it("to write are enough for KV.PUT and KV.DELETE, which tell no value", async () => {
+  it("to write are enough for KV.PUT, KV.FILL and KV.DELETE, which tell no value", async () => {
     await expectRights("+@all %W~log:* %R~seen:*", {
       "KV.PUT log:1 string any 0 0 x": true,
       "KV.PUT log:1 string match 7 0 x": true,
+      "KV.FILL log:1 hash any 0 0 0 x": true,
+      "KV.FILL seen:1 hash any 0 0 0 x": false,
       "KV.DELETE log:1 7": true,
       "KV.GET log:1": false,
       "KV.PUT seen:1 string any 0 0 x": false,
