@@ -62,6 +62,7 @@ export const LOAD_COMMANDS = [
     opcode: 109,
     arity: 3,
     keys: ONE_KEY,
+    keyAccess: ["OW update"],
     keysInside,
     routing: "single",
     access: "write",

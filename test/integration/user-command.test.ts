@@ -109,6 +109,20 @@ test("a user who may only write puts a collection over HTTP, and cannot get it",
   });
 });
 
+test("such a user loads a file in batches, but no key of others that stands in it", async () => {
+  await withCluster({ nodes: 1, partitions: 1 }, async (cluster) => {
+    const admin = await cluster.resp("n1");
+    await admin.call("ACL", "SETUSER", "feed", "on", ">secret", "%W~log/*", "+@all");
+    const args = ["load", "-", "--format", "lines", "--connect", cluster.addresses[0], "--user", "feed"];
+    const load = (input: string) => runMinikey(args, input, "pipe", { MINIKEY_PASSWORD: "secret" });
+    const { status, err } = await load("log/1:a\nlog/2:b\n");
+    assert.equal(status, 0, err);
+    assert.deepEqual(await admin.call("ACL", "LOG"), []);
+    assert.notEqual((await load("log/2:b\nother:c\n")).status, 0);
+    assert.deepEqual(await admin.call("MGET", "log/1", "log/2", "other"), ["a", "b", null]);
+  });
+});
+
 test("status logs in, and a user with few rights has the library's calls for them", async () => {
   await withCluster(
     { nodes: 1, partitions: 2, environment: { MINIKEY_PASSWORD: PASSWORD } },
