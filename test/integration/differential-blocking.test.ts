@@ -171,6 +171,33 @@ const OTHERS: Stories = {
     b XGROUP DESTROY @k h
     b XADD @k 1-1 f x
     a hears`,
+  "of several BLOCKs the last counts, and each is checked": `
+    ${GROUP}
+    a waits XREAD BLOCK 1 COUNT 1 BLOCK 0 STREAMS @k $
+    c waits XREADGROUP BLOCK 1 GROUP g one BLOCK 0 STREAMS @k >
+    b XREAD BLOCK 0 BLOCK 50 STREAMS @k $
+    b XREADGROUP BLOCK 0 GROUP g BLOCK BLOCK 50 STREAMS @k >
+    b XADD @k 1-1 f x
+    a hears
+    c hears
+    a XREAD BLOCK -1 BLOCK 1 STREAMS @k 0
+    a XREAD BLOCK 1 BLOCK x STREAMS @k 0
+    a XREAD BLOCK 1 BLOCK STREAMS @k 0`,
+  "so does the last COUNT and the last GROUP, and NOACK may be repeated": `
+    ${GROUP}
+    b XGROUP CREATE @k h $
+    a waits XREADGROUP GROUP missing one COUNT 5 NOACK BLOCK 0 GROUP h two NOACK COUNT 1 STREAMS @k >
+    b XADD @k 1-1 f x
+    a hears
+    b XADD @k 2-1 f y
+    b XADD @k 3-1 f z
+    b XPENDING @k h
+    a XREADGROUP GROUP h two GROUP g STREAMS COUNT 1 BLOCK 0 COUNT 2 STREAMS @k >
+    b XPENDING @k g
+    a XREAD COUNT 1 BLOCK 0 COUNT 0 STREAMS @k 0
+    a XREAD COUNT 1 BLOCK 0 COUNT -1 STREAMS @k 0
+    a XREAD COUNT x BLOCK 0 COUNT 1 STREAMS @k 0
+    a XREAD BLOCK 10 STREAMS @k BLOCK 3-1 0`,
   "what cannot be waited for is refused": `
     a ${CONSUME}
     ${GROUP}

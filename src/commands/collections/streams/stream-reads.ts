@@ -216,14 +216,17 @@ const weighGroupRead: Weigh = (view, args) => {
 
 // --- BLOCK ---
 
-/** The argument behind BLOCK; 0 for none. */
+/** The argument behind the last BLOCK, which is the one that counts; 0 for none. The command need not have been checked. */
 function blockAt(args: Args): number {
+  let at = 0;
   for (let i = 1; i + 1 < args.count && !isWord(args, i, "STREAMS"); i += 1) {
-    if (isWord(args, i, "BLOCK")) return i + 1;
-    if (isWord(args, i, "GROUP")) i += 2;
+    if (isWord(args, i, "BLOCK")) {
+      i += 1;
+      at = i;
+    } else if (isWord(args, i, "GROUP")) i += 2;
     else if (isWord(args, i, "COUNT")) i += 1;
   }
-  return 0;
+  return at;
 }
 
 const waitsWith = (command: "XREAD" | "XREADGROUP"): Waiting => ({
