@@ -51,18 +51,9 @@ export interface WaitNews {
 export type WaitingNews =
   | WaitNews
   | { readonly kind: "again" | "end" | "turn" | "elsewhere" | "heard" | "due"; readonly number: number }
-  /** `number`: as `digestOf` gives it. */
+  /** `number`: the value of a `Digest`. */
   | { readonly kind: "digest"; readonly number: number }
   | { readonly kind: "anew" };
-
-const DIGESTS = 2 ** 48 - 1;
-
-/** Of the numbers of those who wait, in any order; 0 for none. A count would be the same when one has gone and another has come. */
-export function digestOf(numbers: Iterable<number>): number {
-  let digest = 0;
-  for (const number of numbers) digest = 1 + ((digest + number) % DIGESTS);
-  return digest;
-}
 
 function encodeOne(writer: ByteWriter, news: WaitingNews): void {
   writer.u8(KINDS.indexOf(news.kind === "due" ? "heard" : news.kind));

@@ -12,51 +12,69 @@ const PERIOD_MS = 10_000;
 /** Enough for some hundred clients, and a small share of a busy queue's time. */
 const HELD_MS_MAX = 400;
 
+type HandOverClock = Pick<Clock, "after" | "monotonicMs">;
+
 export class HandOvers {
-  readonly #clock: Pick<Clock, "after" | "monotonicMs">;
+  readonly clock: HandOverClock;
   /** In this period, by the name of the line. It outlasts the line, which goes whenever all of its clients are served. */
   readonly #heldMs = new Map<string, number>();
   #periodEndMs = Number.NEGATIVE_INFINITY;
 
-  constructor(clock: Pick<Clock, "after" | "monotonicMs">) {
-    this.#clock = clock;
+  constructor(clock: HandOverClock) {
+    this.clock = clock;
   }
 
   /** `onSpent`: the line's time has run out while it holds somebody back. */
   forLine(name: string, onSpent: () => void): HandOver {
-    let held: { readonly sinceMs: number; readonly cancel: CancelTimer } | undefined;
-    const spend = (leftMs: number): void => {
-      held = undefined;
-      this.#charge(name, leftMs);
-      onSpent();
-    };
-    return {
-      tryHold: () => {
-        if (held !== undefined) return true;
-        const leftMs = Math.ceil(HELD_MS_MAX - this.#heldMsOf(name));
-        if (leftMs <= 0) return false;
-        held = { sinceMs: this.#clock.monotonicMs(), cancel: this.#clock.after(leftMs, () => spend(leftMs)) };
-        return true;
-      },
-      release: () => {
-        if (held === undefined) return;
-        held.cancel();
-        this.#charge(name, this.#clock.monotonicMs() - held.sinceMs);
-        held = undefined;
-      },
-    };
+    return new LineHandOver(this, name, onSpent);
   }
 
-  #charge(name: string, heldMs: number): void {
-    this.#heldMs.set(name, this.#heldMsOf(name) + heldMs);
+  charge(name: string, heldMs: number): void {
+    this.#heldMs.set(name, this.heldMsOf(name) + heldMs);
   }
 
-  #heldMsOf(name: string): number {
-    const nowMs = this.#clock.monotonicMs();
+  heldMsOf(name: string): number {
+    const nowMs = this.clock.monotonicMs();
     if (nowMs >= this.#periodEndMs) {
       this.#heldMs.clear();
       this.#periodEndMs = nowMs + PERIOD_MS;
     }
     return this.#heldMs.get(name) ?? 0;
+  }
+}
+
+/** A class, since closures would take several times the memory in each line. */
+class LineHandOver implements HandOver {
+  readonly #all: HandOvers;
+  readonly #name: string;
+  readonly #onSpent: () => void;
+  #held: { readonly sinceMs: number; readonly cancel: CancelTimer } | undefined;
+
+  constructor(all: HandOvers, name: string, onSpent: () => void) {
+    this.#all = all;
+    this.#name = name;
+    this.#onSpent = onSpent;
+  }
+
+  tryHold(): boolean {
+    if (this.#held !== undefined) return true;
+    const leftMs = Math.ceil(HELD_MS_MAX - this.#all.heldMsOf(this.#name));
+    if (leftMs <= 0) return false;
+    const { clock } = this.#all;
+    this.#held = { sinceMs: clock.monotonicMs(), cancel: clock.after(leftMs, () => this.#spend(leftMs)) };
+    return true;
+  }
+
+  release(): void {
+    if (this.#held === undefined) return;
+    this.#held.cancel();
+    this.#all.charge(this.#name, this.#all.clock.monotonicMs() - this.#held.sinceMs);
+    this.#held = undefined;
+  }
+
+  #spend(leftMs: number): void {
+    this.#held = undefined;
+    this.#all.charge(this.#name, leftMs);
+    this.#onSpent();
   }
 }

@@ -3,6 +3,7 @@
  * something, and goes, or comes back to the old place when somebody was faster. Pure.
  */
 import type { NodeId } from "../../core/ids.js";
+import { Calls } from "./calls.js";
 
 export interface Waiter {
   readonly node: NodeId;
@@ -22,9 +23,6 @@ export interface HandOver {
   release(): void;
 }
 
-/** Whoever has been called and does nothing does not keep up the others for longer. */
-const CALLED_MS = 1_000;
-
 function isBefore(a: Waiter, b: Waiter): boolean {
   if (a.sinceMs !== b.sinceMs) return a.sinceMs < b.sinceMs;
   return a.node === b.node ? a.number < b.number : a.node < b.node;
@@ -32,19 +30,13 @@ function isBefore(a: Waiter, b: Waiter): boolean {
 
 export class Line {
   /** In order. */
-  readonly #waiting: Waiter[] = [];
-  /** By this node's clock, since when. */
-  readonly #called = new Map<Waiter, number>();
-  /** Of those, who should have come by now. */
-  readonly #late = new Set<Waiter>();
-  /** Of those who were called, who cannot have found what has come since. */
-  readonly #missed = new Set<Waiter>();
-  /** Elements for which somebody has been called, who is not late. */
-  #promised = 0;
+  #waiting: Waiter[] = [];
+  /** Made when it is needed, as `#due` is: most lines are idle, and there may be hundreds of thousands. */
+  #calls: Calls | undefined;
   /** Elements that are there for those who are held back. */
   #spare = 0;
   /** Whom `newlyDue` has named. */
-  readonly #due = new WeakSet<Waiter>();
+  #due: Set<Waiter> | undefined;
   /** So many at the front of `#waiting` are among them. */
   #dueInFront = 0;
   readonly #handOver: HandOver;
@@ -57,30 +49,35 @@ export class Line {
   }
 
   get size(): number {
-    return this.#waiting.length + this.#called.size;
+    return this.#waiting.length + (this.#calls?.size ?? 0);
   }
 
   get hasCalled(): boolean {
-    return this.#called.size > 0;
+    return this.size > this.#waiting.length;
   }
 
-  /** Most come last. */
+  get #promised(): number {
+    return this.#calls?.promised ?? 0;
+  }
+
   add(waiter: Waiter): void {
-    let at = this.#waiting.length;
-    while (at > 0 && isBefore(waiter, this.#waiting[at - 1])) at -= 1;
-    this.#waiting.splice(at, 0, waiter);
-    if (at < this.#dueInFront) this.#dueInFront = this.#due.has(waiter) ? this.#dueInFront + 1 : at;
+    const at = this.#placeOf(waiter);
+    // An array that grows makes room for 16 more, and most lines stay at one.
+    if (this.#waiting.length === 0) this.#waiting = [waiter];
+    else this.#waiting.splice(at, 0, waiter);
+    if (at < this.#dueInFront) this.#dueInFront = this.#due?.has(waiter) === true ? this.#dueInFront + 1 : at;
   }
 
   /** One who was called has found nothing. Returns whether `callAll` has been called since. */
   takeBack(waiter: Waiter): boolean {
-    if (this.#endCall(waiter)) this.add(waiter);
-    return this.#missed.delete(waiter);
+    const hasMissed = this.#calls?.hasMissed(waiter) === true;
+    if (this.#calls?.delete(waiter) === true) this.add(waiter);
+    return hasMissed;
   }
 
   remove(waiter: Waiter): void {
-    this.#missed.delete(waiter);
-    if (this.#endCall(waiter)) return;
+    this.#due?.delete(waiter);
+    if (this.#calls?.delete(waiter) === true) return;
     const at = this.#placeOf(waiter);
     if (this.#waiting[at] === waiter) this.#takeOut(at, 1);
     if (this.#waiting.length === 0) this.#handOver.release();
@@ -89,13 +86,6 @@ export class Line {
   #takeOut(at: number, count: number): Waiter[] {
     if (at < this.#dueInFront) this.#dueInFront = Math.max(at, this.#dueInFront - count);
     return this.#waiting.splice(at, count);
-  }
-
-  /** False when it had not been called. */
-  #endCall(waiter: Waiter): boolean {
-    if (!this.#called.delete(waiter)) return false;
-    if (!this.#late.delete(waiter)) this.#promised -= waiter.count;
-    return true;
   }
 
   #placeOf(waiter: Waiter): number {
@@ -111,7 +101,7 @@ export class Line {
 
   /** Something has come that is for everybody. */
   callAll(nowMs: number): readonly Waiter[] {
-    for (const waiter of this.#called.keys()) this.#missed.add(waiter);
+    this.#calls?.missAll();
     return this.call(Number.POSITIVE_INFINITY, nowMs);
   }
 
@@ -126,32 +116,26 @@ export class Line {
       isHeld = this.#promised > 0 && Number.isFinite(available) && this.#handOver.tryHold();
       if (isHeld) break;
       const waiter = this.#waiting[turns];
-      if (this.#isSilent(waiter.node)) this.#late.add(waiter);
-      else this.#promised += waiter.count;
+      (this.#calls ??= new Calls()).add(waiter, nowMs, this.#isSilent(waiter.node));
     }
     if (!isHeld) this.#handOver.release();
     this.#spare = isHeld ? available - this.#promised : 0;
-    const next = this.#takeOut(0, turns);
-    for (const waiter of next) this.#called.set(waiter, nowMs);
-    return next;
+    return this.#takeOut(0, turns);
   }
 
   /** After `call`: who is held back although there may be an element for it. Each is named once. */
   newlyDue(): readonly Waiter[] {
     const end = Math.min(this.#spare, this.#waiting.length);
-    const named = this.#waiting.slice(this.#dueInFront, end).filter((waiter) => !this.#due.has(waiter));
-    for (const waiter of named) this.#due.add(waiter);
-    this.#dueInFront = Math.max(this.#dueInFront, end);
+    if (end <= this.#dueInFront) return [];
+    const due = (this.#due ??= new Set());
+    const named = this.#waiting.slice(this.#dueInFront, end).filter((waiter) => !due.has(waiter));
+    for (const waiter of named) due.add(waiter);
+    this.#dueInFront = end;
     return named;
   }
 
   /** From time to time: waits no more for those who were called long ago. Returns them: the call may have been lost. */
   review(nowMs: number): Iterable<Waiter> {
-    for (const [waiter, sinceMs] of this.#called) {
-      if (nowMs - sinceMs < CALLED_MS || this.#late.has(waiter)) continue;
-      this.#late.add(waiter);
-      this.#promised -= waiter.count;
-    }
-    return this.#late;
+    return this.#calls?.review(nowMs) ?? [];
   }
 }

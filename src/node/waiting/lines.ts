@@ -5,18 +5,25 @@
  * It is the leader's replica that is told, since it is the first to have what is written. Another one would do: whoever is
  * called only tries.
  */
+import { assert } from "../../core/assert.js";
 import type { Key } from "../../core/bytes.js";
 import type { GroupId, NodeId } from "../../core/ids.js";
+import { visitAll, type Work } from "../../core/work.js";
 import type { Clock } from "../../ports/clock.js";
-import type { AwaitedKeys, StoreView } from "../partition/store-view.js";
-import { digestOf, type WaitNews } from "./frames.js";
+import type { StoreView } from "../partition/store-view.js";
+import type { Backlog } from "./backlog.js";
+import { DelayQueue } from "./delay-queue.js";
+import { Digest } from "./digest.js";
+import type { WaitNews } from "./frames.js";
+import { GATHERING_MS, Gathering } from "./gathering.js";
+import { GroupLines } from "./group-lines.js";
 import { HandOvers } from "./hand-overs.js";
 import { type Awaited, KeyLine, lineName } from "./key-line.js";
-import { KeyLines } from "./key-lines.js";
 import type { Waiter } from "./line.js";
 
 export interface LinesHost {
   readonly clock: Pick<Clock, "after" | "monotonicMs">;
+  readonly backlog: Pick<Backlog, "add">;
   /** It has not been heard for seconds. */
   readonly isSilent: (node: NodeId) => boolean;
   /** The partition's data, if it is here. */
@@ -40,77 +47,40 @@ export interface LinesHost {
 interface Place extends Waiter {
   readonly group: GroupLines;
   readonly line: KeyLine;
+  /** It is new, and its key seemed to have no other type. This replica may have lacked the client's earlier write then. */
+  readonly needsTypeCheck: boolean;
 }
 
-/** For so long a new leader hears from the nodes who has been waiting, before it calls the first. */
-const GATHERING_MS = 100;
-
-class GroupLines implements AwaitedKeys {
-  readonly id: GroupId;
-  readonly view: StoreView;
-  readonly keys = new Map<Key, KeyLines>();
-  written = new Set<Key>();
-  isGathering = false;
-  /**
-   * Keys for which the next review calls. They were locked: should their transaction be given up, nothing is written. Or their
-   * many lines were not looked at after a write.
-   */
-  readonly passedOver = new Set<Key>();
-  readonly #onWritten: () => void;
-
-  constructor(id: GroupId, view: StoreView, onWritten: () => void) {
-    this.id = id;
-    this.view = view;
-    this.#onWritten = onWritten;
-  }
-
-  /** Reads nothing: in the middle of a transaction's writes a record may lead to pages that are not there. */
-  noteWrite(key: Key): void {
-    if (!this.keys.has(key)) return;
-    this.written.add(key);
-    this.#onWritten();
-  }
-
-  noteAllWritten(): void {
-    for (const [key, lines] of this.keys) {
-      lines.forgetOutline();
-      this.noteWrite(key);
-    }
-  }
-
-  lineOf(awaited: Awaited, make: () => KeyLine): KeyLine {
-    let lines = this.keys.get(awaited.key);
-    if (lines === undefined) this.keys.set(awaited.key, (lines = new KeyLines()));
-    const name = lineName(awaited);
-    let line = lines.get(name);
-    if (line === undefined) lines.set(name, (line = make()));
-    return line;
-  }
-
-  remove(place: Place): void {
-    const { line } = place;
-    line.remove(place);
-    const lines = this.keys.get(line.awaited.key);
-    if (line.size === 0) lines?.delete(lineName(line.awaited));
-    if (lines?.size === 0) this.keys.delete(line.awaited.key);
-  }
+/** Of one node's clients. */
+interface NodePlaces {
+  /** By the number that the node has given to it. */
+  readonly byNumber: Map<number, Place>;
+  readonly digest: Digest;
 }
+
+/** Of one partition in one `callNext`: a flush, or the end of a gathering, counts as a write to all. */
+const WRITTEN_KEYS_MAX = 128;
 
 export class Lines {
   readonly #host: LinesHost;
   readonly #groups = new Map<GroupId, GroupLines>();
-  /** By the number that the node has given to it. */
-  readonly #places = new Map<NodeId, Map<number, Place>>();
+  readonly #places = new Map<NodeId, NodePlaces>();
   readonly #handOvers: HandOvers;
+  readonly #gathering: Gathering;
+  readonly #unconfirmed: DelayQueue<Place>;
 
   constructor(host: LinesHost) {
     this.#host = host;
     this.#handOvers = new HandOvers(host.clock);
+    this.#gathering = new Gathering(host.clock, host.backlog);
+    this.#unconfirmed = new DelayQueue(host.clock, GATHERING_MS, (places) =>
+      host.backlog.add(visitAll(places.values(), (place) => this.#confirm(place), 1)),
+    );
   }
 
   /** Of that node's clients that wait here. */
   digestOf(node: NodeId): number {
-    return digestOf(this.#places.get(node)?.keys() ?? []);
+    return this.#places.get(node)?.digest.value ?? 0;
   }
 
   add(node: NodeId, { number, group: id, type, isNew, consumerGroup, count, sinceMs, key }: WaitNews): void {
@@ -122,25 +92,52 @@ export class Lines {
     }
     if (group.keys.size === 0 && (!isNew || this.#host.sinceElectedMs(id) < GATHERING_MS))
       this.#gather(group);
+    if (!isNew) this.#gathering.noteRetold();
     const awaited = { key, type, consumerGroup };
     const line = group.lineOf(awaited, () => this.#newLine(group, awaited));
-    const place: Place = { node, number, sinceMs, count, group, line };
-    let places = this.#places.get(node);
-    if (places === undefined) this.#places.set(node, (places = new Map()));
-    places.set(number, place);
+    const isOtherType = this.#hasOtherType(group, awaited);
+    const place: Place = { node, number, sinceMs, count, group, line, needsTypeCheck: isNew && !isOtherType };
+    this.#register(place);
     line.add(place);
-    const hasOtherType = () =>
-      this.#host.viewOf(id) === group.view && (group.view.get(key)?.type ?? type) !== type;
-    const isOtherType = hasOtherType();
     // Only trying tells a new client of the wrong type, and a reader whether what a stream has is old to it.
     if (isOtherType ? isNew : line.isOfReaders) this.#host.call(place);
     this.#callFor(group, line);
-    this.#host.clock.after(GATHERING_MS, () => {
-      if (this.#places.get(node)?.get(number) !== place) return;
-      // This replica may have lacked the client's earlier write when it came.
-      if (isNew && !isOtherType && hasOtherType()) this.#host.call(place);
-      else this.#host.confirm(place);
-    });
+    this.#unconfirmed.add(place);
+  }
+
+  #hasOtherType({ id, view }: GroupLines, { key, type }: Awaited): boolean {
+    return this.#host.viewOf(id) === view && (view.get(key)?.type ?? type) !== type;
+  }
+
+  #confirm(place: Place): void {
+    const { node, number, group, line } = place;
+    if (this.#placeOf(node, number) !== place) return;
+    // What its key has may be for it, which it is to hear first.
+    if (group.written.has(line.awaited.key)) this.#callFor(group, line);
+    if (group.isGathering) this.#unconfirmed.add(place);
+    else if (place.needsTypeCheck && this.#hasOtherType(group, line.awaited)) this.#host.call(place);
+    else this.#host.confirm(place);
+  }
+
+  #placeOf(node: NodeId, number: number): Place | undefined {
+    return this.#places.get(node)?.byNumber.get(number);
+  }
+
+  #register(place: Place): void {
+    let places = this.#places.get(place.node);
+    if (places === undefined) {
+      places = { byNumber: new Map(), digest: new Digest() };
+      this.#places.set(place.node, places);
+    }
+    places.byNumber.set(place.number, place);
+    places.digest.add(place.number);
+  }
+
+  #unregister({ node, number }: Place): void {
+    const places = this.#places.get(node);
+    assert(places?.byNumber.delete(number) === true, "a place is known by its number");
+    places.digest.delete(number);
+    if (places.byNumber.size === 0) this.#places.delete(node);
   }
 
   #newLine(group: GroupLines, awaited: Awaited): KeyLine {
@@ -153,7 +150,7 @@ export class Lines {
   /** Clients may have waited at another leader for longer than the first one that this node hears of. */
   #gather(group: GroupLines): void {
     group.isGathering = true;
-    this.#host.clock.after(GATHERING_MS, () => {
+    this.#gathering.begin(() => {
       group.isGathering = false;
       group.noteAllWritten();
     });
@@ -175,26 +172,24 @@ export class Lines {
 
   /** The one who was called has found nothing. */
   takeBack(node: NodeId, number: number): void {
-    const place = this.#places.get(node)?.get(number);
+    const place = this.#placeOf(node, number);
     if (place === undefined) return;
     if (place.line.takeBack(place)) this.#host.call(place);
     this.#callFor(place.group, place.line);
   }
 
   remove(node: NodeId, number: number): void {
-    const places = this.#places.get(node);
-    const place = places?.get(number);
-    if (places === undefined || place === undefined) return;
-    places.delete(number);
-    if (places.size === 0) this.#places.delete(node);
+    const place = this.#placeOf(node, number);
+    if (place === undefined) return;
+    this.#unregister(place);
     const { group, line } = place;
     const { key } = line.awaited;
-    group.remove(place);
+    group.remove(line, place);
     if (group.keys.size === 0) this.#forgetGroup(group);
     // A move to another partition is answered before its element is gone here.
     else if (this.#host.isLocked(group.id, key)) group.passedOver.add(key);
     // What it was called for may be there yet, for another.
-    else this.#callFor(group, line);
+    else if (line.size > 0) this.#callFor(group, line);
   }
 
   #forgetGroup(group: GroupLines): void {
@@ -203,28 +198,38 @@ export class Lines {
   }
 
   /** Nobody of that node waits any more. */
-  forget(node: NodeId): void {
-    for (const number of this.#places.get(node)?.keys() ?? []) this.remove(node, number);
+  *forgetting(node: NodeId): Work {
+    for (const number of this.#places.get(node)?.byNumber.keys() ?? []) {
+      this.remove(node, number);
+      yield;
+    }
   }
 
   /** Calls those for whom something has come since. */
   callNext(): void {
     for (const group of this.#groups.values()) {
-      if (group.written.size === 0 || this.#host.viewOf(group.id) !== group.view) continue;
-      const { written } = group;
-      group.written = new Set();
-      for (const key of written) {
-        const lines = group.keys.get(key);
-        if (lines?.mayWaitForReview(group.view, key) === true) group.passedOver.add(key);
-        else for (const line of lines?.values() ?? []) this.#callFor(group, line);
-      }
+      if (group.written.size > 0 && this.#host.viewOf(group.id) === group.view) this.#callForWritten(group);
     }
   }
 
-  #callFor({ id, view, isGathering }: GroupLines, line: KeyLine): void {
+  #callForWritten(group: GroupLines): void {
+    let keysLeft = WRITTEN_KEYS_MAX;
+    for (const key of group.written) {
+      group.written.delete(key);
+      const lines = group.keys.get(key);
+      if (lines?.mayWaitForReview(group.view, key) === true) group.passedOver.add(key);
+      else for (const line of lines?.values() ?? []) this.#callFor(group, line);
+      keysLeft -= 1;
+      if (keysLeft === 0) break;
+    }
+    if (group.written.size > 0) this.#host.onWritten();
+  }
+
+  #callFor({ id, view, isGathering, calling }: GroupLines, line: KeyLine): void {
     if ((isGathering && !line.isOfReaders) || this.#host.viewOf(id) !== view) return;
     for (const waiter of line.callDue(this.#host.clock.monotonicMs())) this.#host.call(waiter);
     for (const waiter of line.newlyDue()) this.#host.tellDue(waiter);
+    if (line.hasCalled) calling.add(line);
   }
 
   /** All of the partition's data has been replaced. */
@@ -241,28 +246,23 @@ export class Lines {
   }
 
   #review(group: GroupLines): void {
-    for (const [key, lines] of group.keys) {
-      for (const line of lines.values()) {
-        if (!line.hasCalled && !group.passedOver.has(key)) continue;
-        const late = line.review(this.#host.clock.monotonicMs());
-        // Called for nothing, one that pauses after its misses would be late again and again.
-        const mayFind = line.isOfReaders || line.countAvailable() > 0;
-        if (mayFind) for (const waiter of late) this.#host.call(waiter);
-        this.#callFor(group, line);
-      }
+    for (const line of group.takeForReview()) {
+      const late = line.review(this.#host.clock.monotonicMs());
+      // Called for nothing, one that pauses after its misses would be late again and again.
+      const mayFind = line.isOfReaders || line.countAvailable() > 0;
+      if (mayFind) for (const waiter of late) this.#host.call(waiter);
+      this.#callFor(group, line);
     }
-    group.passedOver.clear();
   }
 
   #close(group: GroupLines): void {
     this.#forgetGroup(group);
-    for (const [node, places] of this.#places) {
-      for (const place of places.values()) {
+    for (const { byNumber } of this.#places.values()) {
+      for (const place of byNumber.values()) {
         if (place.group !== group) continue;
-        places.delete(place.number);
+        this.#unregister(place);
         this.#host.sendAway(place);
       }
-      if (places.size === 0) this.#places.delete(node);
     }
   }
 }

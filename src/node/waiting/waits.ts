@@ -13,26 +13,30 @@
  * ```
  * Nobody is forgotten: where another leads, where a connection was lost, or where a node knows of others than it should, it is
  * told anew, with the time since when each one waits. All of it is hints, so a turn for nothing does no harm.
+ *
+ * All news is heard in the order in which it was told, and behind what is in the `Backlog` already.
  */
 import { REPLY_ITEMS_MAX } from "../../commands/collections/reply-size.js";
 import type { Bytes, Key } from "../../core/bytes.js";
 import type { GroupId, NodeId } from "../../core/ids.js";
-import type { ValueType } from "../../core/value-types.js";
+import { visitAll, type Work } from "../../core/work.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Transport } from "../../ports/transport.js";
 import type { ClusterView } from "../cluster/cluster-view.js";
 import type { RequestContext } from "../protocol/database.js";
-import { encodeWaitingFrame } from "../protocol/peer-frames.js";
 import type { Selected } from "../protocol/select-number.js";
 import type { Wait, WaitControl, WaitedFor } from "../protocol/wait-control.js";
 import type { Groups } from "../replication/groups.js";
-import { decodeWaitingNews, digestOf, encodeWaitingNews, type WaitingNews } from "./frames.js";
+import { Backlog } from "./backlog.js";
+import { Digest } from "./digest.js";
+import { decodeWaitingNews, type WaitingNews } from "./frames.js";
 import { Lines } from "./lines.js";
+import { Outbox } from "./outbox.js";
+import { type Client, isConfirmed, type Partition, type Place } from "./places.js";
+import { ReaderTurns } from "./reader-turns.js";
 
 /** The connection takes nothing for now: Raft has filled it. */
 const RETRY_MS = 10;
-/** In one frame, with a key and a group's name of a kilobyte at most each. */
-const NEWS_MAX = 128;
 /** For so long a client that nobody has confirmed is new to each leader. */
 const NEW_FOR_MS = 500;
 /** How often is looked for whoever may have been forgotten. */
@@ -59,44 +63,16 @@ export interface WaitsHost {
   readonly groups: Pick<Groups, "serving" | "sinceElectedMs">;
 }
 
-/** For one key. */
-interface Place {
-  readonly number: number;
-  readonly key: Key;
-  readonly type: ValueType;
-  readonly consumerGroup: string | undefined;
-  readonly count: number;
-  /** By the cluster's time. */
-  sinceMs: number;
-  /** The same moment by the monotonic clock. */
-  readonly begunMs: number;
-  /** The client's own: it selects nothing else while it waits. */
-  readonly context: Selected;
-  readonly onTurn: (key: Key) => void;
-  group: Partition | undefined;
-  /** No leader has heard of it yet. */
-  isNew: boolean;
-  isCalled: boolean;
-  /** Whoever was told last has said that it stands in line. */
-  isHeard: boolean;
-  /** A leader has had an element for it, and held it back. */
-  wasDue: boolean;
-}
-
-/** One whose keys somebody waits for. */
-interface Partition {
-  readonly id: GroupId;
-  /** Who has been told of all its places. */
-  toldTo: NodeId | undefined;
-  readonly places: Set<Place>;
-}
-
 export class Waits implements WaitControl {
   readonly #host: WaitsHost;
   readonly #lines: Lines;
+  readonly #clients = new Set<Client>();
+  /** Readers that have had a turn withheld since the last review. */
+  readonly #withheld = new Set<Client>();
   readonly #places = new Map<number, Place>();
   readonly #partitions = new Map<GroupId, Partition>();
-  readonly #outgoing = new Map<NodeId, WaitingNews[]>();
+  readonly #outbox: Outbox;
+  readonly #backlog: Backlog;
   /** Nodes that know, or may know, of somebody here. */
   readonly #informed = new Set<NodeId>();
   #lastNumber = 0;
@@ -106,14 +82,18 @@ export class Waits implements WaitControl {
   #epoch = 0;
   /** The partition of some place is to be found `later`. */
   #isUnsettled = false;
+  #isSettling = false;
   #reviewedMs = Number.NEGATIVE_INFINITY;
   #isFlushDue = false;
   #isRunDue = false;
 
   constructor(host: WaitsHost) {
     this.#host = host;
+    this.#outbox = new Outbox(host.transport);
+    this.#backlog = new Backlog(host.clock);
     this.#lines = new Lines({
       clock: host.clock,
+      backlog: this.#backlog,
       isSilent: (node) => node !== host.self && host.view.stateOf(node) !== "active",
       viewOf: (group) => host.groups.serving(group)?.machine.view,
       sinceElectedMs: (group) => host.groups.sinceElectedMs(group),
@@ -130,52 +110,64 @@ export class Waits implements WaitControl {
 
   wait(context: RequestContext, waitedFor: WaitedFor, onTurn: (key: Key) => void): Wait | undefined {
     const { type, consumerGroup, count = 1, keys } = waitedFor;
-    if (keys.some((key) => this.#host.groupOf(context, key) === undefined)) return undefined;
+    // Whether anybody can wait is the same for all keys of a keyspace.
+    const firstGroup = this.#host.groupOf(context, keys[0]);
+    if (firstGroup === undefined) return undefined;
     this.#followClock();
     // Within a node the order holds whatever its clock does.
     this.#lastSinceMs = Math.max(this.#lastSinceMs, Math.floor(this.#host.nowMs()));
-    const sinceMs = this.#lastSinceMs;
-    const begunMs = this.#host.clock.monotonicMs();
-    const places = [...new Set(keys)].map((key): Place => {
+    const readsSeveral = type === "stream" && consumerGroup === undefined && keys.length > 1;
+    const client: Client = {
+      type,
+      consumerGroup,
+      keys,
+      count: Math.min(count, REPLY_ITEMS_MAX),
+      sinceMs: this.#lastSinceMs,
+      begunMs: this.#host.clock.monotonicMs(),
+      context,
+      onTurn,
+      readerTurns: readsSeveral ? new ReaderTurns((key) => this.#giveTurn(client, key)) : undefined,
+      places: [],
+      isTrying: false,
+      state: "placing",
+    };
+    this.#clients.add(client);
+    // Without a keyspace there is no leader to call a reader of streams, whose command may be an error at once.
+    this.#backlog.add(this.#placing(client, type === "stream" && firstGroup === "none"));
+    return {
+      again: () => {
+        client.isTrying = false;
+        for (const place of client.places) this.#again(place);
+      },
+      end: () => this.#end(client),
+      get isHeard() {
+        return client.state === "placed" && client.places.every(isConfirmed);
+      },
+    };
+  }
+
+  *#placing(client: Client, isCalledAtOnce: boolean): Work {
+    for (const key of new Set(client.keys)) {
+      if (client.state === "ended") return;
       this.#lastNumber += 1;
-      return {
+      const place: Place = {
         number: this.#lastNumber,
         key,
-        type,
-        consumerGroup,
-        count: Math.min(count, REPLY_ITEMS_MAX),
-        sinceMs,
-        begunMs,
-        context,
-        onTurn,
+        client,
         group: undefined,
         isNew: true,
         isCalled: false,
         isHeard: false,
         wasDue: false,
       };
-    });
-    for (const place of places) {
+      client.places.push(place);
       this.#places.set(place.number, place);
       this.#settle(place);
+      yield;
     }
-    // Without a keyspace there is no leader to call a reader of streams, whose command may be an error at once.
-    const hasNoKeyspace = type === "stream" && this.#host.groupOf(context, keys[0]) === "none";
-    if (hasNoKeyspace) this.#tell(this.#host.self, { kind: "turn", number: places[0].number });
-    return {
-      again: () => {
-        for (const place of places) this.#again(place);
-      },
-      end: () => {
-        for (const place of places) this.#end(place);
-      },
-      get isHeard() {
-        return places.every(
-          ({ group, isHeard, isCalled, wasDue }) =>
-            isHeard && !isCalled && !wasDue && group?.toldTo !== undefined,
-        );
-      },
-    };
+    if (client.state === "ended") return;
+    client.state = "placed";
+    if (isCalledAtOnce) this.#tell(this.#host.self, { kind: "turn", number: client.places[0].number });
   }
 
   /**
@@ -189,37 +181,48 @@ export class Waits implements WaitControl {
     this.#offsetMs = isSetBack ? offsetMs : Math.max(this.#offsetMs, offsetMs);
     if (!isSetBack) return;
     this.#lastSinceMs = Math.floor(nowMs);
-    for (const place of this.#places.values()) {
-      place.sinceMs = Math.max(0, Math.floor(place.begunMs + offsetMs));
-      if (place.group?.toldTo !== undefined) this.#introduce(place, place.group.toldTo);
+    for (const client of this.#clients) {
+      client.sinceMs = Math.max(0, Math.floor(client.begunMs + offsetMs));
+      for (const place of client.places) {
+        if (place.group?.toldTo !== undefined) this.#introduce(place, place.group.toldTo);
+      }
     }
   }
 
   /** Finds the partition of its key, and has its leader told. */
   #settle(place: Place): void {
-    const id = this.#host.groupOf(place.context, place.key);
+    const { client, key } = place;
+    // Its connection may have selected another keyspace by now.
+    if (client.state === "ended") return;
+    const id = this.#host.groupOf(client.context, key);
     this.#isUnsettled ||= id === "later";
     if (id === "later" || (place.group !== undefined && place.group.id === id)) return;
     this.#leave(place);
     // The keyspace is gone: whoever tries is told so.
-    if (id === undefined) place.onTurn(place.key);
+    if (id === undefined) client.onTurn(key);
     if (id === undefined || id === "none") return;
     let group = this.#partitions.get(id);
-    if (group === undefined) this.#partitions.set(id, (group = { id, toldTo: undefined, places: new Set() }));
+    if (group === undefined) {
+      group = { id, toldTo: undefined, places: new Set(), digest: new Digest() };
+      this.#partitions.set(id, group);
+    }
     place.group = group;
     group.places.add(place);
+    group.digest.add(place.number);
     if (group.toldTo === undefined) this.#follow(group);
     else this.#introduce(place, group.toldTo);
   }
 
   #introduce(place: Place, to: NodeId): void {
-    const { number, key, type, consumerGroup, count, sinceMs, group } = place;
+    const { number, key, group } = place;
+    const { type, consumerGroup, count, sinceMs } = place.client;
     if (group === undefined) return;
     // Whoever was told first may have stopped leading just then, and not have had the client's earlier write.
     const isNew = place.isNew || (!place.isHeard && this.#host.nowMs() - sinceMs < NEW_FOR_MS);
     place.isNew = false;
     place.isHeard = false;
     place.isCalled = false;
+    place.client.readerTurns?.expect(number);
     this.#tell(to, {
       kind: "wait",
       number,
@@ -238,6 +241,7 @@ export class Waits implements WaitControl {
     if (group === undefined) return;
     place.group = undefined;
     group.places.delete(place);
+    group.digest.delete(number);
     if (group.toldTo !== undefined) this.#tell(group.toldTo, { kind: "end", number });
     if (group.places.size === 0) this.#partitions.delete(group.id);
   }
@@ -249,8 +253,18 @@ export class Waits implements WaitControl {
     if (to !== undefined) this.#tell(to, { kind: "again", number: place.number });
   }
 
-  #end(place: Place): void {
-    if (this.#places.delete(place.number)) this.#leave(place);
+  #end(client: Client): void {
+    if (!this.#clients.delete(client)) return;
+    client.state = "ended";
+    this.#backlog.add(this.#leavingAll(client));
+  }
+
+  *#leavingAll({ places }: Client): Work {
+    for (const place of places) {
+      this.#places.delete(place.number);
+      this.#leave(place);
+      yield;
+    }
   }
 
   // --- Who leads ---
@@ -271,13 +285,12 @@ export class Waits implements WaitControl {
     return node === this.#host.self || this.#host.transport.isUp(node);
   }
 
-  /** From time to time. But for its review, it costs as much as there are partitions that somebody waits for. */
+  /** From time to time. While nothing happens, it costs as much as there are partitions that somebody waits for. */
   run(): void {
-    const epoch = this.#host.epoch();
-    if (epoch !== this.#epoch || this.#isUnsettled) {
-      this.#isUnsettled = false;
-      this.#epoch = epoch;
-      for (const place of this.#places.values()) this.#settle(place);
+    const mayHaveMoved = this.#host.epoch() !== this.#epoch || this.#isUnsettled;
+    if (mayHaveMoved && !this.#isSettling) {
+      this.#isSettling = true;
+      this.#backlog.add(this.#settlingAll());
     }
     for (const group of this.#partitions.values()) this.#follow(group);
     const nowMs = this.#host.clock.monotonicMs();
@@ -286,6 +299,19 @@ export class Waits implements WaitControl {
     this.#followClock();
     this.#lines.run();
     this.#tellDigests();
+    this.#backlog.add(visitAll([...this.#withheld].values(), ({ readerTurns }) => readerTurns?.release(), 1));
+    this.#withheld.clear();
+  }
+
+  *#settlingAll(): Work {
+    this.#isUnsettled = false;
+    this.#epoch = this.#host.epoch();
+    // Those who come meanwhile are settled as they come.
+    for (const place of [...this.#places.values()]) {
+      this.#settle(place);
+      yield;
+    }
+    this.#isSettling = false;
   }
 
   /** Another may lead a partition now. */
@@ -297,8 +323,8 @@ export class Waits implements WaitControl {
 
   #tellDigests(): void {
     for (const node of this.#informed) {
-      const told = [...this.#places.values()].filter(({ group }) => group?.toldTo === node);
-      this.#tell(node, { kind: "digest", number: digestOf(told.map(({ number }) => number)) });
+      const told = [...this.#partitions.values()].filter(({ toldTo }) => toldTo === node);
+      this.#tell(node, { kind: "digest", number: Digest.of(told.map(({ digest }) => digest)).value });
       if (told.length === 0) this.#informed.delete(node);
     }
   }
@@ -311,15 +337,23 @@ export class Waits implements WaitControl {
   // --- Other nodes ---
 
   onDown(node: NodeId): void {
-    this.#outgoing.delete(node);
+    this.#outbox.take(node);
     this.#informed.delete(node);
-    this.#lines.forget(node);
+    this.#backlog.add(this.#lines.forgetting(node));
     for (const group of this.#partitions.values()) if (group.toldTo === node) group.toldTo = undefined;
   }
 
   /** Throws `MinikeyError` for a malformed body. */
   onFrame(from: NodeId, body: Bytes): void {
-    for (const news of decodeWaitingNews(body)) this.#hear(from, news);
+    this.#backlog.add(this.#hearing(from, decodeWaitingNews(body)));
+  }
+
+  *#hearing(from: NodeId, all: readonly WaitingNews[]): Work {
+    for (const news of all) {
+      if (news.kind === "digest" && news.number === 0) yield* this.#lines.forgetting(from);
+      else this.#hear(from, news);
+      yield;
+    }
   }
 
   #hear(from: NodeId, news: WaitingNews): void {
@@ -334,8 +368,7 @@ export class Waits implements WaitControl {
         this.#lines.remove(from, news.number);
         break;
       case "digest":
-        if (news.number === 0) this.#lines.forget(from);
-        else if (news.number !== this.#lines.digestOf(from)) this.#tell(from, { kind: "anew" });
+        if (news.number !== this.#lines.digestOf(from)) this.#tell(from, { kind: "anew" });
         break;
       case "turn":
         this.#onTurn(news.number);
@@ -357,13 +390,26 @@ export class Waits implements WaitControl {
   #onTurn(number: number): void {
     const place = this.#places.get(number);
     if (place === undefined) return;
+    const { client, key } = place;
     place.isCalled = true;
-    place.onTurn(place.key);
+    if (client.readerTurns === undefined) this.#giveTurn(client, key);
+    else client.readerTurns.onTurn(number, key);
+    if (client.readerTurns?.isWithholding === true) this.#withheld.add(client);
+  }
+
+  #giveTurn(client: Client, key: Key): void {
+    if (client.state === "ended") return;
+    // It may look at each of its keys now.
+    if (!client.isTrying) this.#backlog.charge(client.places.length);
+    client.isTrying = true;
+    client.onTurn(key);
   }
 
   #onHeard(from: NodeId, number: number): void {
     const place = this.#places.get(number);
-    if (place?.group?.toldTo === from) place.isHeard = true;
+    if (place?.group?.toldTo !== from) return;
+    place.isHeard = true;
+    place.client.readerTurns?.onHeard(number);
   }
 
   #onDue(number: number): void {
@@ -388,9 +434,7 @@ export class Waits implements WaitControl {
 
   #tell(node: NodeId, news: WaitingNews): void {
     if (news.kind === "wait" && node !== this.#host.self) this.#informed.add(node);
-    const queue = this.#outgoing.get(node);
-    if (queue === undefined) this.#outgoing.set(node, [news]);
-    else queue.push(news);
+    this.#outbox.add(node, news);
     this.#flushSoon();
   }
 
@@ -408,28 +452,9 @@ export class Waits implements WaitControl {
     this.#isRunDue = false;
     this.#lines.callNext();
     const { self, clock } = this.#host;
-    const own = this.#outgoing.get(self);
-    this.#outgoing.delete(self);
-    for (const news of own ?? []) this.#hear(self, news);
-    let isFull = false;
-    for (const [node, queue] of this.#outgoing) {
-      if (node === self) continue;
-      if (this.#send(node, queue)) this.#outgoing.delete(node);
-      else isFull = true;
-    }
-    if (isFull) clock.after(RETRY_MS, () => this.#flushSoon());
-  }
-
-  /** False when some of it has to wait. */
-  #send(node: NodeId, queue: WaitingNews[]): boolean {
-    const { transport } = this.#host;
-    while (queue.length > 0) {
-      // It is told anew when it is back.
-      if (!transport.isUp(node)) return true;
-      const body = encodeWaitingNews(queue.slice(0, NEWS_MAX));
-      if (!transport.send(node, encodeWaitingFrame(body))) return false;
-      queue.splice(0, NEWS_MAX);
-    }
-    return true;
+    for (const own of this.#outbox.take(self)) this.#backlog.add(this.#hearing(self, own));
+    const outcome = this.#outbox.send(self);
+    if (outcome === "more") this.#flushSoon();
+    else if (outcome === "full") clock.after(RETRY_MS, () => this.#flushSoon());
   }
 }

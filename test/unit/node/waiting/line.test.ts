@@ -202,3 +202,21 @@ test("so is one whose node tells of it late, ahead of those who were named", () 
   line.add(waiter(2));
   assert.deepEqual(dueWith(4), [[], [2]]);
 });
+
+test("whoever has waited longest finds the place in a long line without a look at everybody", () => {
+  const line = new Line(TOGETHER);
+  let looks = 0;
+  for (let at = 1; at <= 1_000; at += 1) {
+    line.add({
+      ...waiter(at),
+      get sinceMs() {
+        looks += 1;
+        return at;
+      },
+    });
+  }
+  looks = 0;
+  line.add(waiter(0));
+  assert(looks < 50, `${looks} looks`);
+  assert.deepEqual(numbers(line.call(2, 0)), [0, 1]);
+});

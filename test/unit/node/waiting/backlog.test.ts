@@ -1,0 +1,61 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { countUpTo } from "../../../../src/core/work.js";
+import { Backlog, STEPS_A_TURN } from "../../../../src/node/waiting/backlog.js";
+
+function start() {
+  const timers: (() => void)[] = [];
+  const backlog = new Backlog({
+    after(_delayMs, run) {
+      timers.push(run);
+      return () => undefined;
+    },
+  });
+  const done: string[] = [];
+  const add = (name: string, steps: number, onStep?: () => void): void => {
+    const step = (): void => {
+      done.push(name);
+      onStep?.();
+    };
+    backlog.add(countUpTo(steps, step, 1));
+  };
+  const turn = (): void => (timers.shift() ?? assert.fail("nothing is left"))();
+  return { backlog, timers, done, add, turn };
+}
+
+test("a little work is done at once, and what it adds is done behind it", () => {
+  const { timers, done, add } = start();
+  add("a", 2, () => add("b", 1));
+  assert.deepEqual([done, timers], [["a", "a", "b", "b"], []]);
+});
+
+test("much work takes several turns, and nothing overtakes it", () => {
+  const { done, add, turn } = start();
+  add("a", 2 * STEPS_A_TURN + 1);
+  add("b", 1);
+  assert.equal(done.length, STEPS_A_TURN);
+  turn();
+  assert.equal(done.length, 2 * STEPS_A_TURN);
+  turn();
+  assert.deepEqual(done.slice(2 * STEPS_A_TURN), ["a", "b"]);
+});
+
+test("a backlog to which more comes in each turn than a turn usually does stops growing", () => {
+  const { done, add, turn } = start();
+  const doneInTurn = (): number => {
+    done.length = 0;
+    for (let i = 0; i < 100; i += 1) add("a", 10);
+    turn();
+    return done.length;
+  };
+  for (let i = 0; i < 100; i += 1) doneInTurn();
+  assert(doneInTurn() >= 990);
+});
+
+test("a job that throws holds up no later one", () => {
+  const { done, add, turn } = start();
+  assert.throws(() => add("a", 2, () => assert.fail("broken")), /broken/);
+  add("b", 1);
+  turn();
+  assert.deepEqual(done, ["a", "b"]);
+});
