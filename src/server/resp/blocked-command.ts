@@ -16,6 +16,7 @@ import type { Database, ReplySink, RequestContext } from "../../node/protocol/da
 import { isStaleLevel } from "../../node/protocol/levels.js";
 import type { Wait } from "../../node/protocol/wait-control.js";
 import type { CancelTimer, Clock } from "../../ports/clock.js";
+import { announceInEach } from "./blocked-announcements.js";
 import { type Blocked, type BlockedClients, unblocked } from "./blocked-clients.js";
 import { filterByType } from "./earlier-keys.js";
 import { goesByItself } from "./leaving.js";
@@ -178,11 +179,11 @@ export class BlockedCommand implements Blocked {
    */
   #announce(): void {
     const { waits, context } = this.#client;
-    assert(waits.announce !== undefined, "a consumer can be announced");
-    for (const key of this.#keys) {
-      const args = makeArgs(waits.announce(this.#args, key));
-      this.#host.database.submit(args, context, { onReply: () => undefined });
-    }
+    const { announce } = waits;
+    assert(announce !== undefined, "a consumer can be announced");
+    this.#cancelAnnouncement = announceInEach(this.#keys, (key, onReply) =>
+      this.#host.database.submit(makeArgs(announce(this.#args, key)), context, { onReply }),
+    );
   }
 
   #awaitTimeout(leftMs: number, isShort: boolean): void {

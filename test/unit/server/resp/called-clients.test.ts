@@ -29,8 +29,7 @@ function start() {
     },
   };
   const host = { database, clock, blockedClients: new BlockedClients(), putBack: () => assert.fail() };
-  /** A client that has just been called for `low`. */
-  const called = (line: string): void => {
+  const waiting = (line: string): void => {
     const args = makeArgs(line.split(" "));
     const spec = COMMANDS.byName(args.key(0));
     assert(spec?.waits !== undefined);
@@ -42,6 +41,10 @@ function start() {
       answer: () => undefined,
     });
     client.begin();
+  };
+  /** A client that has just been called for `low`. */
+  const called = (line: string): void => {
+    waiting(line);
     turns.at(-1)?.("low");
   };
   const asked = (): string[] => underWay.map(({ line }) => line);
@@ -49,7 +52,7 @@ function start() {
   const answer = (...replies: Reply[]): void => {
     for (const reply of replies) (underWay.shift() ?? assert.fail("nothing is asked")).sink.onReply(reply);
   };
-  return { clock, turns, called, asked, answer };
+  return { clock, turns, waiting, called, asked, answer };
 }
 
 const LIST = new Status("list");
@@ -87,3 +90,17 @@ for (const [apartMs, attempts] of [
     assert.equal(tried, attempts);
   });
 }
+
+test("a consumer of many streams is announced to some at a time, and to no more once it reads them all", () => {
+  const { clock, turns, waiting, asked, answer } = start();
+  const keys = Array.from({ length: 100 }, (_, i) => `s${i}`);
+  const announced = () => asked().map((line) => line.split(" ").at(-2));
+  waiting(`XREADGROUP GROUP g c BLOCK 0 STREAMS ${keys.join(" ")}${" >".repeat(keys.length)}`);
+  clock.advance(20);
+  assert.deepEqual(announced(), keys.slice(0, 16));
+  for (let i = 0; i < 50; i += 1) answer(null);
+  assert.deepEqual(announced(), keys.slice(50, 66));
+  turns[0]("s0");
+  for (let i = 0; i < 16; i += 1) answer(null);
+  assert.deepEqual(announced(), [">"]);
+});
