@@ -128,11 +128,12 @@ test("a new leader that takes long to hear of a crowd calls nobody, and confirms
   // Whichever of the two leads next: the client of the other one has waited longer for one of the keys.
   const first = [waitFor(0, "q0"), waitFor(1, "q1")];
   await until(cluster, "all stand in line", () => areHeard([...crowd, ...first]));
-  waitFor(0, "q1");
-  waitFor(1, "q0");
+  const later = [waitFor(0, "q1"), waitFor(1, "q0")];
+  await until(cluster, "two more stand in line", () => areHeard(later));
   t.mock.method(Lines.prototype, "callNext", () => undefined);
   for (const key of ["q0", "q1"]) await ask(cluster, leader, ["RPUSH", key, "x"]);
   await pass(cluster, 100);
+  assert.equal(called.length, 0);
   for (const sim of followers) narrowLinesTo(cluster, sim, 300);
   cluster.crash(leader);
   t.mock.restoreAll();
