@@ -172,6 +172,7 @@ export class MinikeyNode implements Database {
     if (this.#isOpen) await checkpoints.now();
     this.#state = "stopped";
     background.close();
+    this.waits.stop();
     await transport.stop();
     await log.close();
     for (const group of groups.all()) await group.close();

@@ -86,6 +86,7 @@ export class Waits implements WaitControl {
   #reviewedMs = Number.NEGATIVE_INFINITY;
   #isFlushDue = false;
   #isRunDue = false;
+  #isStopped = false;
 
   constructor(host: WaitsHost) {
     this.#host = host;
@@ -95,7 +96,7 @@ export class Waits implements WaitControl {
       clock: host.clock,
       backlog: this.#backlog,
       isSilent: (node) => node !== host.self && host.view.stateOf(node) !== "active",
-      viewOf: (group) => host.groups.serving(group)?.machine.view,
+      viewOf: (group) => (this.#isStopped ? undefined : host.groups.serving(group)?.machine.view),
       sinceElectedMs: (group) => host.groups.sinceElectedMs(group),
       isLocked: (group, key) => host.groups.serving(group)?.machine.transactions.holderOf(key) !== undefined,
       call: ({ node, number }) => this.#tell(node, { kind: "turn", number }),
@@ -332,6 +333,11 @@ export class Waits implements WaitControl {
   /** All of a partition's data here has been replaced. */
   onInstalled(group: GroupId): void {
     this.#lines.onReplaced(group);
+  }
+
+  /** The engines are about to be closed: what is left in the backlog, or comes with a timer, reads no key. */
+  stop(): void {
+    this.#isStopped = true;
   }
 
   // --- Other nodes ---

@@ -4,6 +4,7 @@ import { type TestContext, test } from "node:test";
 import { newContext } from "../../../../sim/cluster/client.js";
 import type { SimCluster, SimNode } from "../../../../sim/cluster/cluster.js";
 import { listOf } from "../../../../src/core/lists.js";
+import { StoreView } from "../../../../src/node/partition/store-view.js";
 import type { Wait, WaitedFor } from "../../../../src/node/protocol/wait-control.js";
 import { STEPS_A_TURN } from "../../../../src/node/waiting/backlog.js";
 import { Digest } from "../../../../src/node/waiting/digest.js";
@@ -184,4 +185,17 @@ test("a reader has its turn for an entry though some answers of its leader were 
   const before = turns;
   await ask(cluster, leader, ["XADD", "s:0", "*", "a", "b"]);
   await until(cluster, "it has another turn", () => turns > before, 1_500);
+});
+
+test("a node that has stopped reads no key for those who came last", async (t) => {
+  const cluster = await startedCluster({ nodes: 1, partitions: 1, storage: "model" });
+  const [sim] = cluster.nodes;
+  const node = sim.node ?? assert.fail();
+  wait(sim, { type: "list", keys: keysOf("q") });
+  let isStopped = false;
+  sim.process?.deliver(() => void node.stop().then(() => (isStopped = true), assert.ifError));
+  await until(cluster, "it has stopped", () => isStopped);
+  const reads = t.mock.method(StoreView.prototype, "get").mock;
+  await pass(cluster, 1_000);
+  assert.equal(reads.callCount(), 0);
 });
