@@ -9,8 +9,8 @@ export const BLOCKED_MUTANTS: readonly Mutant[] = [
     name: "last-waiter-called-first",
     mistake: "Clients are called from the end of the line.",
     file: "src/node/waiting/line.ts",
-    text: "this.#takeOut(0, turns)",
-    replacement: "this.#takeOut(this.#waiting.length - turns, turns)",
+    text: "return a.sinceMs < b.sinceMs;",
+    replacement: "return a.sinceMs > b.sinceMs;",
     attack: BLOCKED,
   },
   {
