@@ -18,6 +18,7 @@ import type { Wait } from "../../node/protocol/wait-control.js";
 import type { CancelTimer, Clock } from "../../ports/clock.js";
 import { announceInEach } from "./blocked-announcements.js";
 import { type Blocked, type BlockedClients, unblocked } from "./blocked-clients.js";
+import { PacedReads } from "./blocked-reads.js";
 import { filterByType } from "./earlier-keys.js";
 import { goesByItself } from "./leaving.js";
 import type { Client } from "./local/services.js";
@@ -120,6 +121,7 @@ export class BlockedCommand implements Blocked {
   #fixNow(places: NonNullable<ReturnType<NonNullable<Waiting["fromNow"]>>>, then: () => void): void {
     const words = Array.from({ length: this.#args.count }, (_, i) => this.#args.key(i));
     const { context } = this.#client;
+    const reads = this.#pacedReads();
     let left = places.length;
     this.#isAsking = true;
     for (const { at, read, of } of places) {
@@ -138,8 +140,12 @@ export class BlockedCommand implements Blocked {
         if (this.#last === undefined) then();
         else this.#finish(this.#last.reply);
       };
-      this.#host.database.submit(makeArgs(read), context, { onReply });
+      reads.add(() => this.#host.database.submit(makeArgs(read), context, { onReply }));
     }
+  }
+
+  #pacedReads(): PacedReads {
+    return new PacedReads(this.#host.clock, () => this.#state === "open");
   }
 
   #start(): void {
@@ -230,11 +236,12 @@ export class BlockedCommand implements Blocked {
   #lookAt(earlier: readonly Key[]): void {
     const isSettled = this.#host.clock.monotonicMs() - this.#sinceMs >= SETTLED_MS;
     const counts = (type: string) => (isSettled ? type === this.#client.waits.type : type !== "none");
+    const reads = this.#pacedReads();
     this.#isAsking = true;
     filterByType(
       earlier,
       counts,
-      (args, onReply) => this.#submit(args, { onReply }),
+      (args, onReply) => reads.add(() => this.#submit(args, { onReply })),
       (found) => {
         // None is left for a client that has lost its rights meanwhile.
         if (this.#keysLeft.length > 0) this.#keysLeft.unshift(...found);

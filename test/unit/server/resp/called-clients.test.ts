@@ -104,3 +104,23 @@ test("a consumer of many streams is announced to some at a time, and to no more 
   for (let i = 0; i < 16; i += 1) answer(null);
   assert.deepEqual(announced(), [">"]);
 });
+
+const MANY = Array.from({ length: 300 }, (_, i) => `k${i}`).join(" ");
+
+test("a client reads its many earlier keys in several turns, and pops when it has read them all", () => {
+  const { clock, called, asked, answer } = start();
+  called(`BLPOP ${MANY} low 0`);
+  assert.equal(asked().length, 128);
+  clock.advance(0);
+  answer(...Array.from({ length: 299 }, () => new Status("none")), LIST);
+  assert.deepEqual(asked(), ["BLPOP k299 0"]);
+});
+
+test("a reader asks for the ends of its many streams in several turns, and for no more once it has failed", () => {
+  const { clock, waiting, asked, answer } = start();
+  waiting(`XREAD BLOCK 0 STREAMS ${MANY}${" $".repeat(300)}`);
+  assert.equal(asked().length, 128);
+  answer(refusalError("unreachable"));
+  clock.advance(0);
+  assert.equal(asked().length, 127);
+});
