@@ -18,7 +18,7 @@ import {
   unknownOutcome,
 } from "../../../../../src/node/requests/transactions/transaction-commits.js";
 import { TransactionSource } from "../../../../../src/node/requests/transactions/transaction-source.js";
-import { listen, replies } from "../../connections.js";
+import { listen, replies, send } from "../../connections.js";
 import {
   ask,
   keysApart,
@@ -446,7 +446,7 @@ test("a transaction takes many turns for such a command also beside a script, or
   ] as const) {
     let [most, answers] = [0, [] as unknown[]];
     const commands = [["MULTI"], beside, ["ZUNIONSTORE", B, "1", A], ["EXEC"]];
-    void replies(cluster, cluster.nodes[0], commands).then((all) => (answers = all));
+    send(cluster, cluster.nodes[0], commands).then((all) => (answers = all), assert.fail);
     await until(cluster, "it is answered", () => {
       most = Math.max(most, walked.count);
       walked.count = 0;
