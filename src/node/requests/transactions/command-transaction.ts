@@ -114,7 +114,10 @@ export class CommandTransaction implements Transaction {
   /** A `MULTI` with a script, or that lists keys, takes steps only in slices. */
   #needsSlicesOn(view: KeyValueView): boolean {
     const { spec, args } = this.#asked;
-    return spec.slices !== undefined && isBundle(spec) && weightOn(view, spec, args) > TURN_WEIGHT_MAX;
+    if (spec.slices === undefined || !isBundle(spec)) return false;
+    // A look ahead may have found it heavier than it is. Its round leaves it out then, so it must not write on that draft.
+    if (this.isLong) return true;
+    return weightOn(view, spec, args) > TURN_WEIGHT_MAX;
   }
 
   onRepeat(): void {

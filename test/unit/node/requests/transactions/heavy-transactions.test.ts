@@ -457,6 +457,21 @@ test("a transaction takes many turns for such a command also beside a script, or
   }
 });
 
+test("one that seems heavy only while a key is not at hand is carried out once", async () => {
+  await loadLua();
+  const cluster = await filledCluster(0, { nodes: 5 });
+  const counting = ["EVAL", "return redis.call('INCR', KEYS[1])", "1", NEAR];
+  // So many run in a round that may fetch. Some node has a replica of `A`, and none of `B`.
+  const before = listOf(50, () => counting);
+  const transaction = [["MULTI"], counting, ["ZMPOP", "2", B, A, "MIN", "COUNT", `${SIZE}`], ["EXEC"]];
+  for (const node of cluster.nodes) {
+    await replies(cluster, node, [["ZADD", B, "1", "only"], counting, ["DEL", NEAR]]);
+    await pass(cluster, 1_000);
+    const answers = await replies(cluster, node, [...before, ...transaction]);
+    assert.deepEqual(answers.at(-1), [before.length + 1, [B, [["only", "1"]]]]);
+  }
+});
+
 test("a script is stopped in the middle of such a command when its time is over", async (t) => {
   await loadLua();
   const cluster = await filledCluster();
