@@ -19,6 +19,7 @@ import type { EventSink } from "../../protocol/event-sink.js";
 import type { TransactionPlace } from "../../protocol/transaction-place.js";
 import { type LogVersions, TRANSACTIONS } from "../../replication/log-versions.js";
 import type { Entries, KnownEntries, SnapshotReads } from "../reads/snapshot-reads.js";
+import { PARTITION_KEYS_MAX } from "./long-transaction.js";
 import { distinct, type Origin, type Transaction, type TransactionSink } from "./queued-transaction.js";
 
 export interface CommandTransactionHost {
@@ -117,6 +118,8 @@ export class CommandTransaction implements Transaction {
     if (spec.slices === undefined || !isBundle(spec)) return false;
     // A look ahead may have found it heavier than it is. Its round leaves it out then, so it must not write on that draft.
     if (this.isLong) return true;
+    // In slices it might be refused.
+    if (args.count > PARTITION_KEYS_MAX) return false;
     return weightOn(view, spec, args) > TURN_WEIGHT_MAX;
   }
 

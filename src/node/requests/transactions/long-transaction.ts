@@ -16,7 +16,7 @@ import type { Step, TransactionStage } from "./transaction-stage.js";
 
 const KEYS_MAX = 1_048_576;
 /** Of one partition, whose replicas go through them in one turn. */
-const PARTITION_KEYS_MAX = 262_144;
+export const PARTITION_KEYS_MAX = 262_144;
 const READ_BYTES_MAX = 2 ** 30;
 
 export interface LongHost extends OrphanHost {
