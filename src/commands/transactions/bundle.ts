@@ -57,16 +57,19 @@ const LISTING_WORK = 128;
 /** So few are as one command, however many arguments they have. */
 const FEW_COMMANDS = 16;
 
-export function workOf({ spec, args }: BundledCommand): number {
+export function workOf({ spec, args }: BundledCommand, weight = weightOfArguments(spec, args)): number {
   if (listsKeys(spec)) return LISTING_WORK;
-  return weightOfArguments(spec, args) + (spec.group === "scripting" ? SCRIPT_WORK : 0);
+  return weight + (spec.group === "scripting" ? SCRIPT_WORK : 0);
 }
 
-/** Whether these are too much for one turn (docs/adr/0039). */
+/**
+ * Whether these are too much for one turn (docs/adr/0039). Long members make a transaction heavy, not long: it keeps its place in
+ * the log, where a `RENAME` copies nothing.
+ */
 export function areLong(commands: readonly BundledCommand[]): boolean {
   if (commands.length <= FEW_COMMANDS) return false;
   let work = 0;
-  return commands.some((command) => (work += workOf(command)) > TURN_WORK);
+  return commands.some((command) => (work += workOf(command, command.args.count)) > TURN_WORK);
 }
 
 /** Of these, with fewer for each key, making the writes costs a replica about as much as carrying them out. */

@@ -9,9 +9,9 @@ import { MemoryView } from "../../../support/memory-view.js";
 
 const SHORT_COMMANDS = listOf(16, (i) => ["SET", `key ${i}`, "value"]);
 
-/** Of a `MULTI` with that command among short ones: whether each slice takes steps. Undefined when it is not long. */
-function heavySlicesWith(command: readonly string[]): boolean[] | undefined {
-  const args = makeArgs(transactionWords([command, ...SHORT_COMMANDS], new Map()));
+/** Of a `MULTI` with these commands among short ones: whether each slice takes steps. Undefined when it is not long. */
+function heavySlicesWith(...commands: readonly string[][]): boolean[] | undefined {
+  const args = makeArgs(transactionWords([...commands, ...SHORT_COMMANDS], new Map()));
   const slices = specOf(args)?.slices?.(args);
   if (slices === undefined) return undefined;
   const areHeavy: boolean[] = [];
@@ -27,8 +27,14 @@ test("a command of many members takes steps, and the short ones behind it do not
   assert.deepEqual(heavySlicesWith(["SADD", "set", ...listOf(3_000, String)]), [true, false]);
 });
 
-test("few members make a transaction long, and take steps, when they are long", () => {
-  const members = (sizeBytes: number) => listOf(30, (i) => `${i}`.padStart(sizeBytes, "x"));
-  assert.deepEqual(heavySlicesWith(["SADD", "set", ...members(20_000)]), [true, false]);
-  assert.equal(heavySlicesWith(["SADD", "set", ...members(200)]), undefined);
+const MANY = ["SADD", "set", ...listOf(3_000, String)];
+const addingFew = (sizeBytes: number) => ["SADD", "set", ...listOf(30, (i) => `${i}`.padEnd(sizeBytes, "x"))];
+
+test("so does one of few members when they are long", () => {
+  assert.deepEqual(heavySlicesWith(MANY, addingFew(20_000)), [true, true, false]);
+  assert.deepEqual(heavySlicesWith(MANY, addingFew(200)), [true, false]);
+});
+
+test("long members alone make no transaction long, in which a RENAME would write them again", () => {
+  assert.equal(heavySlicesWith(addingFew(20_000), ["RENAME", "set", "live"]), undefined);
 });
