@@ -47,6 +47,8 @@ export interface Partition {
   toldTo: NodeId | undefined;
   readonly places: Set<Place>;
   readonly digest: Digest;
+  /** Places that `toldTo` has sent away, though it seems to lead: it is told of them again. */
+  readonly sentAway: Set<Place>;
 }
 
 export const isConfirmed = ({ group, isHeard, isCalled, wasDue }: Place): boolean =>

@@ -204,7 +204,7 @@ export class Waits implements WaitControl {
     if (id === undefined || id === "none") return;
     let group = this.#partitions.get(id);
     if (group === undefined) {
-      group = { id, toldTo: undefined, places: new Set(), digest: new Digest() };
+      group = { id, toldTo: undefined, places: new Set(), digest: new Digest(), sentAway: new Set() };
       this.#partitions.set(id, group);
     }
     place.group = group;
@@ -218,6 +218,7 @@ export class Waits implements WaitControl {
     const { number, key, group } = place;
     const { type, consumerGroup, count, sinceMs } = place.client;
     if (group === undefined) return;
+    group.sentAway.delete(place);
     // Whoever was told first may have stopped leading just then, and not have had the client's earlier write.
     const isNew = place.isNew || (!place.isHeard && this.#host.nowMs() - sinceMs < NEW_FOR_MS);
     place.isNew = false;
@@ -242,6 +243,7 @@ export class Waits implements WaitControl {
     if (group === undefined) return;
     place.group = undefined;
     group.places.delete(place);
+    group.sentAway.delete(place);
     group.digest.delete(number);
     if (group.toldTo !== undefined) this.#tell(group.toldTo, { kind: "end", number });
     if (group.places.size === 0) this.#partitions.delete(group.id);
@@ -273,8 +275,12 @@ export class Waits implements WaitControl {
   /** Tells whoever leads the partition now, and has the one before forget it. */
   #follow(group: Partition): void {
     const leader = this.#host.leaderOf(group.id);
-    if (leader === undefined || leader === group.toldTo || !this.#canHear(leader)) return;
+    if (leader === undefined || !this.#canHear(leader)) return;
     const before = group.toldTo;
+    if (leader === before) {
+      for (const place of group.sentAway) this.#introduce(place, leader);
+      return;
+    }
     group.toldTo = leader;
     for (const place of group.places) {
       if (before !== undefined) this.#tell(before, { kind: "end", number: place.number });
@@ -423,10 +429,16 @@ export class Waits implements WaitControl {
     if (place !== undefined) place.wasDue = true;
   }
 
-  /** Asked again when it is known who leads; with the next round. */
+  /**
+   * Asked again when it is known who leads; with the next round. The same node is asked for this place alone: a crowd is sent away
+   * over many rounds, and each of them would tell of all.
+   */
   #onElsewhere(from: NodeId, number: number): void {
-    const group = this.#places.get(number)?.group;
-    if (group?.toldTo === from) group.toldTo = undefined;
+    const place = this.#places.get(number);
+    if (place?.group?.toldTo !== from) return;
+    place.isHeard = false;
+    if (this.#host.leaderOf(place.group.id) === from) place.group.sentAway.add(place);
+    else place.group.toldTo = undefined;
   }
 
   #tellAnew(to: NodeId): void {

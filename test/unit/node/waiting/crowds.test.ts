@@ -8,6 +8,7 @@ import { StoreView } from "../../../../src/node/partition/store-view.js";
 import type { Wait, WaitedFor } from "../../../../src/node/protocol/wait-control.js";
 import { STEPS_A_TURN } from "../../../../src/node/waiting/backlog.js";
 import { Digest } from "../../../../src/node/waiting/digest.js";
+import { encodeWaitingNews } from "../../../../src/node/waiting/frames.js";
 import { KeyLine } from "../../../../src/node/waiting/key-line.js";
 import { KeyLines } from "../../../../src/node/waiting/key-lines.js";
 import { Lines } from "../../../../src/node/waiting/lines.js";
@@ -144,6 +145,24 @@ test("a new leader that takes long to hear of a crowd calls nobody, and confirms
     return called.length >= 2;
   });
   assert.deepEqual(called.toSorted(), ["0 q0", "1 q1"]);
+});
+
+test("a leader that sends a crowd away bit by bit is told of each once more", async (t) => {
+  const { cluster, leader, followers } = await started(1);
+  const told = t.mock.method(Lines.prototype, "add").mock;
+  const waits = [wait(followers[0], { type: "list", keys: keysOf("q") })];
+  await until(cluster, "it stands in line", () => areHeard(waits));
+  const sentAway = told.calls.map(
+    ({ arguments: [, { number }] }) => ({ kind: "elsewhere", number }) as const,
+  );
+  told.resetCalls();
+  while (sentAway.length > 0) {
+    const body = encodeWaitingNews(sentAway.splice(0, 100));
+    followers[0].process?.deliver(() => followers[0].node?.waits.onFrame(leader.id, body));
+    await pass(cluster, 200);
+  }
+  await until(cluster, "it stands in line again", () => areHeard(waits));
+  assert.equal(told.callCount(), KEYS);
 });
 
 test("clients of many keys that are called together have their turns one after the other", async (t) => {
