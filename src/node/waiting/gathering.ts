@@ -6,16 +6,18 @@ import type { Backlog } from "./backlog.js";
 export const GATHERING_MS = 100;
 /** So many in that time are part of a crowd, which takes longer to tell of. */
 const CROWD = 128;
-/** Nobody is served meanwhile, so it ends after so many times `GATHERING_MS` whatever comes. */
-const ROUNDS_MAX = 30;
+/** Nobody is served meanwhile, so no round begins after this time whatever comes. */
+const GATHERING_MS_MAX = 3_000;
+
+type GatheringClock = Pick<Clock, "after" | "monotonicMs">;
 
 export class Gathering {
-  readonly #clock: Pick<Clock, "after">;
+  readonly #clock: GatheringClock;
   readonly #backlog: Pick<Backlog, "add">;
   /** Of all partitions: a node tells of one after the other. */
   #retold = 0;
 
-  constructor(clock: Pick<Clock, "after">, backlog: Pick<Backlog, "add">) {
+  constructor(clock: GatheringClock, backlog: Pick<Backlog, "add">) {
     this.#clock = clock;
     this.#backlog = backlog;
   }
@@ -25,10 +27,10 @@ export class Gathering {
     this.#retold += 1;
   }
 
-  begin(onEnd: () => void, roundsLeft = ROUNDS_MAX): void {
+  begin(onEnd: () => void, endMs = this.#clock.monotonicMs() + GATHERING_MS_MAX): void {
     const before = this.#retold;
     const endRound = (): void => {
-      if (this.#retold - before >= CROWD && roundsLeft > 1) this.begin(onEnd, roundsLeft - 1);
+      if (this.#retold - before >= CROWD && this.#clock.monotonicMs() < endMs) this.begin(onEnd, endMs);
       else onEnd();
     };
     // Behind all that has arrived by then.
