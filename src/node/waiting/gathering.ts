@@ -16,6 +16,8 @@ export class Gathering {
   readonly #backlog: Pick<Backlog, "add">;
   /** Of all partitions: a node tells of one after the other. */
   #retold = 0;
+  /** When that last came to a multiple of `CROWD`. */
+  #crowdHeardMs = Number.NEGATIVE_INFINITY;
 
   constructor(clock: GatheringClock, backlog: Pick<Backlog, "add">) {
     this.#clock = clock;
@@ -25,6 +27,13 @@ export class Gathering {
   /** A node has told of a wait that had begun before. */
   noteRetold(): void {
     this.#retold += 1;
+    if (this.#retold % CROWD === 0) this.#crowdHeardMs = this.#clock.monotonicMs();
+  }
+
+  /** Whether nodes may have yet to tell of a partition whose election this node has won so long ago. */
+  mayHearMore(sinceElectedMs: number): boolean {
+    const isHearingCrowd = this.#clock.monotonicMs() - this.#crowdHeardMs < GATHERING_MS;
+    return sinceElectedMs < (isHearingCrowd ? GATHERING_MS_MAX : GATHERING_MS);
   }
 
   begin(onEnd: () => void, endMs = this.#clock.monotonicMs() + GATHERING_MS_MAX): void {

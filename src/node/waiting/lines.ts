@@ -90,7 +90,7 @@ export class Lines {
       this.#host.sendAway({ node, number, sinceMs, count });
       return;
     }
-    if (group.keys.size === 0 && (!isNew || this.#host.sinceElectedMs(id) < GATHERING_MS))
+    if (group.keys.size === 0 && (!isNew || this.#gathering.mayHearMore(this.#host.sinceElectedMs(id))))
       this.#gather(group);
     if (!isNew) this.#gathering.noteRetold();
     const awaited = { key, type, consumerGroup };
