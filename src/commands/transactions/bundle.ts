@@ -9,7 +9,6 @@
  * Version 0 is for a key that is not there. That it was there in between does not matter to a transaction: whoever read it
  * then, asks before it (`isSameKey`).
  */
-
 import { ByteWriter } from "../../codec/byte-writer.js";
 import { allocUnsafeBytes, type Bytes, type Key } from "../../core/bytes.js";
 import { PathList } from "../../document/path-list.js";
@@ -20,7 +19,6 @@ import { listsKeys } from "../listing/scan.js";
 import { lookupsOf } from "../look.js";
 import { allKeysOf, namedKeys, planQuery } from "../plan.js";
 import type { Reply } from "../reply.js";
-import { weightOfArguments } from "../stepwise.js";
 import type { Args, CommandSpec } from "../types.js";
 
 /** A key as `WATCH` found it. */
@@ -57,19 +55,16 @@ const LISTING_WORK = 128;
 /** So few are as one command, however many arguments they have. */
 const FEW_COMMANDS = 16;
 
-export function workOf({ spec, args }: BundledCommand, weight = weightOfArguments(spec, args)): number {
+export function workOf({ spec, args }: BundledCommand): number {
   if (listsKeys(spec)) return LISTING_WORK;
-  return weight + (spec.group === "scripting" ? SCRIPT_WORK : 0);
+  return args.count + (spec.group === "scripting" ? SCRIPT_WORK : 0);
 }
 
-/**
- * Whether these are too much for one turn (docs/adr/0039). Long members make a transaction heavy, not long: it keeps its place in
- * the log, where a `RENAME` copies nothing.
- */
+/** Whether these are too much for one turn (docs/adr/0039). */
 export function areLong(commands: readonly BundledCommand[]): boolean {
   if (commands.length <= FEW_COMMANDS) return false;
   let work = 0;
-  return commands.some((command) => (work += workOf(command, command.args.count)) > TURN_WORK);
+  return commands.some((command) => (work += workOf(command)) > TURN_WORK);
 }
 
 /** Of these, with fewer for each key, making the writes costs a replica about as much as carrying them out. */

@@ -136,7 +136,7 @@ function* inSlices(args: Args, lookup: OpcodeLookup): Slices {
     const findsKeys = commands.some(({ spec }) => spec.isStaged);
     const run = (view: KeyValueView) => runEach(view, commands, roomBytes);
     const steps = (view: KeyValueView) => eachInSteps(view, commands, roomBytes);
-    const isHeavyOn = (view: WeighedView) => work + weightOfSlice(view, commands) > TURN_WORK;
+    const isHeavyOn = (view: WeighedView) => weightOfSlice(view, commands) > TURN_WORK;
     const own = yield { run, steps, isHeavyOn, work, findsKeys };
     if (!Array.isArray(own)) throw own;
     replyBytes += sizeOf(own);

@@ -1,11 +1,14 @@
 /** A command that is carried out as a transaction: a script, `EXEC`, or a write over several partitions. */
+
+import { listsKeys } from "../../../commands/listing/scan.js";
 import { keyIndexes } from "../../../commands/plan.js";
 import type { Reply } from "../../../commands/reply.js";
 import { runInSteps } from "../../../commands/run.js";
 import { SlowScript } from "../../../commands/script-runner.js";
+import { COMMANDS } from "../../../commands/table.js";
 import { type BundledCommand, possibleKeys } from "../../../commands/transactions/bundle.js";
 import type { StagedView } from "../../../commands/transactions/staged-view.js";
-import { runInTransaction } from "../../../commands/transactions/transact.js";
+import { commandsInBundle, runInTransaction } from "../../../commands/transactions/transact.js";
 import type { Args, CommandSpec, EventRecorder, KeyValueView, Slices } from "../../../commands/types.js";
 import { isBundle, TURN_WEIGHT_MAX, weightOn } from "../../../commands/weight.js";
 import { assert } from "../../../core/assert.js";
@@ -112,15 +115,13 @@ export class CommandTransaction implements Transaction {
     }
   }
 
-  /** A `MULTI` with a script, or that lists keys, takes steps only in slices. */
+  /** A `MULTI` with a script takes steps only in slices. */
   #needsSlicesOn(view: KeyValueView): boolean {
     const { spec, args } = this.#asked;
     if (spec.slices === undefined || !isBundle(spec)) return false;
     // A look ahead may have found it heavier than it is. Its round leaves it out then, so it must not write on that draft.
     if (this.isLong) return true;
-    // In slices it might be refused.
-    if (args.count > PARTITION_KEYS_MAX) return false;
-    return weightOn(view, spec, args) > TURN_WEIGHT_MAX;
+    return weightOn(view, spec, args) > TURN_WEIGHT_MAX && !mayBeRefusedInSlices(args);
   }
 
   onRepeat(): void {
@@ -181,4 +182,12 @@ export class CommandTransaction implements Transaction {
     this.#host.onOver();
     this.#asked.onReply(reply);
   }
+}
+
+/** For the number of its keys, or for the time in which its listing of keys has their writes wait. */
+function mayBeRefusedInSlices(bundle: Args): boolean {
+  if (bundle.count > PARTITION_KEYS_MAX) return true;
+  return [...commandsInBundle(bundle, (opcode) => COMMANDS.byOpcode(opcode))].some(({ spec }) =>
+    listsKeys(spec),
+  );
 }

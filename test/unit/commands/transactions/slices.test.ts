@@ -31,7 +31,7 @@ const MANY = ["SADD", "set", ...listOf(3_000, String)];
 const addingFew = (sizeBytes: number) => ["SADD", "set", ...listOf(30, (i) => `${i}`.padEnd(sizeBytes, "x"))];
 
 test("so does one of few members when they are long", () => {
-  assert.deepEqual(heavySlicesWith(MANY, addingFew(20_000)), [true, true, false]);
+  assert.deepEqual(heavySlicesWith(MANY, addingFew(20_000)), [true, true]);
   assert.deepEqual(heavySlicesWith(MANY, addingFew(200)), [true, false]);
 });
 

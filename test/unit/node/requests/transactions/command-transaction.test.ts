@@ -1,4 +1,4 @@
-/** When a `MULTI` with a script, or that lists keys, gives up its run at once. */
+/** When a `MULTI` with a script gives up its run at once. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { transactionWords } from "../../../../../sim/workloads/transfers.js";
@@ -14,8 +14,9 @@ import {
 } from "../../../../../src/node/requests/transactions/command-transaction.js";
 import { MemoryView } from "../../../../support/memory-view.js";
 
-function runWithKeys(count: number): unknown {
-  const args = makeArgs(transactionWords([["EXISTS", ...listOf(count, String)], ["DBSIZE"]], new Map()));
+function runWithKeys(count: number, ...more: readonly string[][]): unknown {
+  const commands = [["EXISTS", ...listOf(count, String)], ["SCRIPT.RUN", "1", "0"], ...more];
+  const args = makeArgs(transactionWords(commands, new Map()));
   const host = { notifications: { isOn: false } } as CommandTransactionHost;
   const base = new MemoryView();
   const transaction = new CommandTransaction(host, { spec: specOf(args), args } as AskedTransaction);
@@ -25,4 +26,8 @@ function runWithKeys(count: number): unknown {
 test("a heavy one asks for slices, unless it names more keys than a long one is sure to take", () => {
   assert.throws(() => runWithKeys(5_000), SlowScript);
   assert.equal((runWithKeys(262_145) as unknown[])[0], 0);
+});
+
+test("nor does one that lists keys: the writes of these wait for a limited time", () => {
+  assert.equal((runWithKeys(5_000, ["DBSIZE"]) as unknown[])[0], 0);
 });

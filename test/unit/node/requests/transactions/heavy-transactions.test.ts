@@ -436,25 +436,20 @@ test("one that takes more than 20 s is refused, and has written nothing", async 
   assert.equal(await ask(cluster, cluster.nodes[0], ["EXISTS", B]), 0);
 });
 
-test("a transaction takes many turns for such a command also beside a script, or a listing of keys", async (t) => {
+test("a transaction takes many turns for such a command also beside a script", async (t) => {
   await loadLua();
   const cluster = await filledCluster();
   const walked = countWalked(t);
-  for (const [beside, reply] of [
-    [["EVAL", "return 7", "0"], 7],
-    [["KEYS", "none*"], []],
-  ] as const) {
-    let [most, answers] = [0, [] as unknown[]];
-    const commands = [["MULTI"], beside, ["ZUNIONSTORE", B, "1", A], ["EXEC"]];
-    send(cluster, cluster.nodes[0], commands).then((all) => (answers = all), assert.fail);
-    await until(cluster, "it is answered", () => {
-      most = Math.max(most, walked.count);
-      walked.count = 0;
-      return answers.length > 0;
-    });
-    assert.deepEqual(answers.at(-1), [reply, SIZE]);
-    assert.ok(most > 0 && most <= 2 * LIGHT_ITEMS_A_STEP, `${beside[0]}: ${most} items in one turn`);
-  }
+  let [most, answers] = [0, [] as unknown[]];
+  const commands = [["MULTI"], ["EVAL", "return 7", "0"], ["ZUNIONSTORE", B, "1", A], ["EXEC"]];
+  send(cluster, cluster.nodes[0], commands).then((all) => (answers = all), assert.fail);
+  await until(cluster, "it is answered", () => {
+    most = Math.max(most, walked.count);
+    walked.count = 0;
+    return answers.length > 0;
+  });
+  assert.deepEqual(answers.at(-1), [7, SIZE]);
+  assert.ok(most > 0 && most <= 2 * LIGHT_ITEMS_A_STEP, `${most} items in one turn`);
 });
 
 test("one that seems heavy only while a key is not at hand is carried out once", async () => {
