@@ -2,7 +2,15 @@
  * A growing buffer to encode into. Integers are little-endian; a varint is LEB128 (7 bits a byte, the lowest
  * first), up to 2^53 − 1.
  */
-import { allocOwnBytes, type Bytes, copyBytes, copyInto, utf8Length, writeKey } from "../core/bytes.js";
+import {
+  allocOwnBytes,
+  type Bytes,
+  copyBytes,
+  copyInto,
+  utf8Length,
+  writeKey,
+  writeText,
+} from "../core/bytes.js";
 
 export class ByteWriter {
   #bytes: Bytes;
@@ -103,7 +111,7 @@ export class ByteWriter {
     const sizeBytes = utf8Length(text);
     this.varint(sizeBytes);
     const at = this.reserve(sizeBytes);
-    this.#bytes.utf8Write(text, at, sizeBytes);
+    writeText(this.#bytes, at, text);
   }
 
   /** What was written, in memory of its own. */

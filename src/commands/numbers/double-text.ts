@@ -77,12 +77,19 @@ const DIGITS_MAX = 18;
 /** Whole numbers up to here are written with all their digits. */
 const WHOLE_MAX = 2 ** 62;
 
+/** Fractions of a size in between have no exponent, nor have larger ones with few decimals: JavaScript writes them alike. */
+const [PLAIN_MIN, PLAIN_MAX] = [1e-3, 1e4];
+
 /** A whole number in full; of others the shortest text that reads as the same number. */
 export function formatDouble(value: number): string {
   if (Number.isNaN(value)) return "nan";
   if (!Number.isFinite(value)) return value < 0 ? "-inf" : "inf";
   if (Number.isSafeInteger(value)) return Object.is(value, -0) ? "-0" : String(value);
   if (Number.isInteger(value) && Math.abs(value) <= WHOLE_MAX) return String(BigInt(value));
+  if (Math.abs(value) >= PLAIN_MIN && !Number.isInteger(value)) {
+    const text = String(value);
+    if (Math.abs(value) < PLAIN_MAX || text.length - text.indexOf(".") <= ZEROS_MAX) return text;
+  }
   const [mantissa, power] = Math.abs(value).toExponential().split("e");
   const sign = value < 0 ? "-" : "";
   return sign + layOut(mantissa.replace(".", ""), Number(power));

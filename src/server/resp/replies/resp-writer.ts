@@ -25,6 +25,7 @@ import {
   EMPTY_BYTES,
   latin1ToBytes,
   utf8Length,
+  writeText,
 } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";
 
@@ -157,7 +158,7 @@ export class RespWriter {
     const length = utf8Length(text);
     this.#makeRoom(length + HEADER_BYTES_MAX + 2);
     this.#header(DOLLAR, length);
-    this.#length += this.#bytes.utf8Write(text, this.#length, length);
+    this.#length += writeText(this.#bytes, this.#length, text);
     this.#lineEnd();
   }
 
@@ -212,7 +213,7 @@ export class RespWriter {
     this.#makeRoom(length + 3);
     this.#bytes[this.#length] = type;
     this.#length += 1;
-    this.#length += this.#bytes.utf8Write(text, this.#length, length);
+    this.#length += writeText(this.#bytes, this.#length, text);
     this.#lineEnd();
   }
 
@@ -262,5 +263,3 @@ export class RespWriter {
     this.#written = EMPTY_BYTES;
   }
 }
-
-/** As Redis prints doubles (`%.17g`), but with JavaScript's shortest digits that read back alike. */
