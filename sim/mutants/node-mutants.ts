@@ -144,8 +144,8 @@ const EXPIRY: readonly Mutant[] = [
     mistake:
       "A read takes a key for gone when its own node's clock says so, without having it removed for all.",
     file: "src/node/requests/reads/read-runner.ts",
-    text: "if (mayMeetDueKey && this",
-    replacement: "if (batch.isPurged && mayMeetDueKey && this",
+    text: "isPurging = mayMeetDueKey && this",
+    replacement: "isPurging = batch.isPurged && mayMeetDueKey && this",
     attack: ANY,
   },
   {

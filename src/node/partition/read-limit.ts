@@ -11,10 +11,12 @@ export const BEYOND_LIMIT = new Error("a read is too long for one turn");
 
 export class ReadLimit {
   readonly #bytesMax: number;
+  readonly #itemsMax: number;
   #items = 0;
   #sizeBytes = 0;
 
-  constructor(bytesMax = BYTES_MAX) {
+  constructor(bytesMax = BYTES_MAX, itemsMax = ITEMS_MAX) {
+    this.#itemsMax = itemsMax;
     this.#bytesMax = bytesMax;
   }
 
@@ -32,7 +34,7 @@ export class ReadLimit {
   /** As `PageReader` has it. */
   readonly expect = ({ from, to }: ItemRange): void => {
     this.#items += to - from;
-    if (this.#items > ITEMS_MAX) throw BEYOND_LIMIT;
+    if (this.#items > this.#itemsMax) throw BEYOND_LIMIT;
   };
 
   /** Inner pages do not count: the same ones are passed on the way to each leaf. */

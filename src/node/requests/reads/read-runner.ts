@@ -5,11 +5,11 @@
  * may be at any time: but before a later write of its own connection is applied. Then only its answer waits. So does
  * that of a long range, which is read in steps (stepped-reads.ts).
  *
- * A write does not wait for searches that are expected to be short (dispatch/walked-values.ts). Those before it that do not fit
- * its turn after all take steps, too, and need no permit.
+ * A write waits neither for ranges nor for searches that are expected to be short (dispatch/walked-values.ts). Those before it
+ * that do not fit its turn take steps, too, and need no permit.
  */
 import type { Reply } from "../../../commands/reply.js";
-import { Args } from "../../../commands/types.js";
+import { Args, type CommandSpec } from "../../../commands/types.js";
 import { EMPTY_BYTES } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";
 import type { GroupId } from "../../../core/ids.js";
@@ -23,7 +23,7 @@ import type { BatchedRead, ReadBatch } from "./read-batch.js";
 import type { ReaderHost } from "./reader-host.js";
 import { isTimed } from "./reply-budget.js";
 import { mayBeLongSearch, mayEndEarly } from "./searches.js";
-import { NEEDS_STEPS } from "./stepped-reads.js";
+import { NEEDS_STEPS, type StepTerms } from "./stepped-reads.js";
 
 type RunnerHost = Pick<
   ReaderHost<never>,
@@ -58,7 +58,8 @@ export class ReadRunner {
   tryAtPlace(batch: ReadBatch, i: number, machine: PartitionMachine): Refusal | undefined {
     const { replyBudget } = this.#host;
     const { group } = this.#reader;
-    const hasTime = replyBudget.mayRead(batch.ownerOf(i));
+    const owner = batch.ownerOf(i);
+    const hasTime = replyBudget.mayRead(owner);
     if (!hasTime && !batch.isOvertaken(i, group)) {
       this.putOff(batch, i);
       return undefined;
@@ -69,12 +70,14 @@ export class ReadRunner {
     // `WATCH` would take a later purge for a change, and so waits for it.
     const isWatch = spec.name === "KEYVERSION" && !batch.isOvertaken(i, group);
     if (isWatch && machine.overdueKeys(spec, this.args, 0).length > 0) return "unreachable";
+    const startMs = this.#startTiming(spec);
     const reply = this.#read(batch, i, machine, 0, hasTime);
     if (reply !== NEEDS_STEPS) this.#answerAtPlace(batch, i, reply);
     else if (!batch.isOvertaken(i, group)) this.#beginStepsOrWait(batch, i, machine);
-    else if (this.#host.steppedReads.permits.hasFree || mayEndEarly(spec))
-      this.#beginSteps(batch, i, machine);
+    else if (this.#host.steppedReads.hasRoom || mayEndEarly(spec))
+      this.#beginSteps(batch, i, machine, { hasPermit: false });
     else this.#answerAtPlace(batch, i, machine.read(spec, this.args, 0));
+    this.#endTiming(owner, startMs);
     return undefined;
   }
 
@@ -92,13 +95,38 @@ export class ReadRunner {
     // While a purge is under way it is not worked out in vain, at each try.
     if (batch.purging?.size && this.#purge(batch, machine.overdueKeys(spec, this.args, nowMs))) return false;
     const { dueKeysMet } = machine.view;
+    const owner = batch.ownerOf(i);
+    const startMs = this.#startTiming(spec);
     const reply = this.#read(batch, i, machine, nowMs, true);
     const mayMeetDueKey = reply === NEEDS_STEPS || machine.view.dueKeysMet > dueKeysMet;
-    if (mayMeetDueKey && this.#purge(batch, machine.overdueKeys(spec, this.args, nowMs))) return false;
+    const isPurging = mayMeetDueKey && this.#purge(batch, machine.overdueKeys(spec, this.args, nowMs));
+    if (!isPurging) this.#answerConfirmed(batch, i, machine, reply);
+    this.#endTiming(owner, startMs);
+    return !isPurging;
+  }
+
+  #answerConfirmed(
+    batch: ReadBatch,
+    i: number,
+    machine: PartitionMachine,
+    reply: Reply | typeof NEEDS_STEPS,
+  ): void {
     if (reply === NEEDS_STEPS) this.#beginStepsOrWait(batch, i, machine);
     else if (this.#host.replyBudget.mayAnswer(reply)) this.answer(batch, i, reply);
     else this.putOff(batch, i);
-    return true;
+  }
+
+  #isTimed(spec: CommandSpec): boolean {
+    return isTimed(spec) || this.#host.preloader?.isCold === true;
+  }
+
+  /** The answer counts, too: to encode a range takes longer than to read it. */
+  #startTiming(spec: CommandSpec): number | undefined {
+    return this.#isTimed(spec) ? this.#host.monotonicMs() : undefined;
+  }
+
+  #endTiming(owner: object, startMs: number | undefined): void {
+    if (startMs !== undefined) this.#host.replyBudget.noteWork(owner, this.#host.monotonicMs() - startMs);
   }
 
   /** The command that is loaded. `hasTime`: its owner has not had its share of the turn. */
@@ -113,17 +141,13 @@ export class ReadRunner {
       this.#reader.writes.appliedElsewhere > batch.reads[i].place && batch.isOvertaken(i, this.#reader.group);
     if (hasNoPlace) return refusalError("unreachable");
     const { spec, sink } = batch.reads[i];
-    if (!isTimed(spec) && this.#host.preloader?.isCold !== true) return machine.read(spec, this.args, nowMs);
+    if (!this.#isTimed(spec)) return machine.read(spec, this.args, nowMs);
+    const { steppedReads, replyBudget } = this.#host;
     const searcher = this.#searcherOf(batch.reads[i], machine, nowMs);
-    if (searcher !== undefined && !hasTime) return NEEDS_STEPS;
-    const { steppedReads } = this.#host;
-    const startMs = this.#host.monotonicMs();
-    const reply =
-      searcher === undefined
-        ? steppedReads.tryAtOnce(machine, spec, this.args, nowMs, sink)
-        : steppedReads.trySearch(machine, spec, this.args, nowMs, searcher);
-    this.#host.replyBudget.noteWork(batch.ownerOf(i), this.#host.monotonicMs() - startMs);
-    return reply;
+    if (searcher !== undefined)
+      return hasTime ? steppedReads.trySearch(machine, spec, this.args, nowMs, searcher) : NEEDS_STEPS;
+    const isOverdrawn = !hasTime && replyBudget.isOverdrawn(batch.ownerOf(i)) && steppedReads.hasRoom;
+    return steppedReads.tryAtOnce(machine, spec, this.args, nowMs, sink, isOverdrawn ? "few" : "usual");
   }
 
   /** The context of the command that is loaded, if that is a search that may be long and can take steps. */
@@ -139,7 +163,7 @@ export class ReadRunner {
   #beginStepsOrWait(batch: ReadBatch, i: number, machine: PartitionMachine): void {
     const { permits } = this.#host.steppedReads;
     if (permits.tryTake(batch.ownerOf(i))) {
-      this.#beginSteps(batch, i, machine);
+      this.#beginSteps(batch, i, machine, { hasPermit: true });
       return;
     }
     permits.wait(batch.ownerOf(i));
@@ -147,11 +171,11 @@ export class ReadRunner {
   }
 
   /** The command that is loaded: it is its batch's no more. */
-  #beginSteps(batch: ReadBatch, i: number, machine: PartitionMachine): void {
+  #beginSteps(batch: ReadBatch, i: number, machine: PartitionMachine, terms: StepTerms): void {
     const read = batch.take(i);
     if (read === undefined) return;
     this.#reader.onTaken();
-    this.#host.steppedReads.begin(machine, batch.reads[i].spec, this.args, read);
+    this.#host.steppedReads.begin(machine, batch.reads[i].spec, this.args, read, terms);
   }
 
   /** Of the command that is loaded, the keys at `positions`. False when there are none. */

@@ -21,6 +21,8 @@ const READ_BYTES_MAX = 8 * 1024 * 1024;
 const LARGE_BYTES = 4 * 1024;
 
 const WORK_MS_MAX = 5;
+/** With the reads that cannot be put off. */
+const OVERDRAWN_MS = 2 * WORK_MS_MAX;
 /** Quicker reads are not counted. */
 const SLOW_MS = 0.1;
 
@@ -59,6 +61,11 @@ export class ReplyBudget {
   mayRead(owner: object): boolean {
     if (this.#workMs >= WORK_MS_MAX && this.#workers.has(owner)) return false;
     return this.#readBytes < READ_BYTES_MAX && !this.hasPutOff(owner);
+  }
+
+  /** Whether its reads that cannot be put off have had their time in this turn, too. */
+  isOverdrawn(owner: object): boolean {
+    return this.#workMs >= OVERDRAWN_MS && this.#workers.has(owner);
   }
 
   hasPutOff(owner: object): boolean {

@@ -20,14 +20,9 @@ export class StepPermits {
     this.#freeCount = freeCount;
   }
 
-  /** For a read that cannot wait. */
-  get hasFree(): boolean {
-    return this.#freeCount() > 0;
-  }
-
   /** Whether a read of this owner may begin its steps now. */
   tryTake(owner: object): boolean {
-    return this.hasFree && (this.#called.delete(owner) || this.#waiting.length === 0);
+    return this.#freeCount() > 0 && (this.#called.delete(owner) || this.#waiting.length === 0);
   }
 
   /** Its reads get no turn until it is called. */

@@ -28,7 +28,11 @@ import { BYTES_A_PAGE_BYTE, SEARCHED_PAGE_BYTES_MAX } from "./searches.js";
 import { StepPermits } from "./step-permits.js";
 
 /** All may have to be finished in one turn, as at a `FLUSHDB`. Further reads wait for a permit, if they can. */
-const READS_MAX = 4;
+const PERMITS = 4;
+/** With those that cannot wait. Each is told of every page that goes. */
+const READS_MAX = 512;
+/** So little is read in less time than steps take to begin. */
+const [FEW_BYTES, FEW_ITEMS] = [256 * 1024, 256];
 
 /** In place of a reply: the read has not been carried out, and is to `begin`. */
 export const NEEDS_STEPS = Symbol("needs steps");
@@ -43,6 +47,12 @@ export interface SteppedReadsHost {
 interface Asker {
   readonly sink: ReplySink;
   readonly context: RequestContext | undefined;
+}
+
+export interface StepTerms {
+  /** False for a read that cannot wait, as a write of its connection is about to pass it. */
+  readonly hasPermit: boolean;
+  readonly onAnswered?: () => void;
 }
 
 class SteppedRead {
@@ -82,14 +92,16 @@ export class SteppedReads {
   readonly #host: SteppedReadsHost;
   readonly #budget: Pick<ReplyBudget, "hold">;
   readonly #limit: ReadLimit;
+  readonly #fewLimit = new ReadLimit(FEW_BYTES, FEW_ITEMS);
   readonly #searchLimit: ReadLimit;
   /** The oldest first. */
   readonly #reads: SteppedRead[] = [];
+  #freePermits = PERMITS;
 
   constructor(host: SteppedReadsHost, budget: Pick<ReplyBudget, "hold">) {
     this.#host = host;
     this.#budget = budget;
-    this.permits = new StepPermits(host.clock, budget, () => READS_MAX - this.#reads.length);
+    this.permits = new StepPermits(host.clock, budget, () => this.#freePermits);
     this.#limit = new ReadLimit(host.shortReadBytesMax);
     this.#searchLimit = new ReadLimit(host.shortReadBytesMax ?? SEARCHED_PAGE_BYTES_MAX);
   }
@@ -98,19 +110,25 @@ export class SteppedReads {
     return this.#reads.length;
   }
 
-  /** As `PartitionMachine.read`, unless that would take long. */
+  /** For one more without a permit. */
+  get hasRoom(): boolean {
+    return this.#reads.length < READS_MAX;
+  }
+
+  /** As `PartitionMachine.read`, unless that would take long. `items`: how many of a range there is time for. */
   tryAtOnce(
     machine: PartitionMachine,
     spec: CommandSpec,
     args: Args,
     nowMs: number,
     sink: ReplySink | undefined,
+    items: "usual" | "few" = "usual",
   ): Reply | typeof NEEDS_STEPS {
     const hasSteps = (spec.readInSteps ?? spec.steps) !== undefined;
     const inPlaceOfLong = hasSteps ? insteadOfLongRead(machine, sink?.owner) : undefined;
     if (inPlaceOfLong === undefined) return machine.read(spec, args, nowMs);
-    if (spec.readInSteps !== undefined)
-      return tryWithin(this.#limit, machine, spec, args, nowMs, inPlaceOfLong);
+    const limit = items === "few" ? this.#fewLimit : this.#limit;
+    if (spec.readInSteps !== undefined) return tryWithin(limit, machine, spec, args, nowMs, inPlaceOfLong);
     const isHeavy = weightOn(machine.viewAt(nowMs), spec, args) > TURN_WEIGHT_MAX;
     return isHeavy ? inPlaceOfLong : machine.read(spec, args, nowMs);
   }
@@ -144,7 +162,8 @@ export class SteppedReads {
     if (reply !== NEEDS_STEPS) answer(sink, context, "read", reply);
     else if (this.permits.tryTake(ownerOf(sink, context))) {
       context?.order?.pause();
-      this.begin(machine, spec, args, { sink, context }, () => context?.order?.resume());
+      const onAnswered = () => context?.order?.resume();
+      this.begin(machine, spec, args, { sink, context }, { hasPermit: true, onAnswered });
     } else return false;
     return true;
   }
@@ -155,10 +174,12 @@ export class SteppedReads {
     spec: CommandSpec,
     args: Args,
     { sink, context }: Asker,
-    onAnswered?: () => void,
+    { hasPermit, onAnswered }: StepTerms,
   ): void {
+    if (hasPermit) this.#freePermits -= 1;
     const release = this.#budget.hold(ownerOf(sink, context));
     const onReply = (reply: Reply): void => {
+      if (hasPermit) this.#freePermits += 1;
       answer(sink, context, "read", reply);
       release();
       onAnswered?.();

@@ -33,7 +33,8 @@ function readAll({ local, steppedReads }: ScriptedHost): unknown[] {
   const answers: unknown[] = [];
   const sink = { onReply: (reply: Reply) => answers.push(plain(reply)) };
   const reply = steppedReads.tryAtOnce(local.machine, spec, args, 0, sink);
-  if (reply === NEEDS_STEPS) steppedReads.begin(local.machine, spec, args, { sink, context: undefined });
+  if (reply === NEEDS_STEPS)
+    steppedReads.begin(local.machine, spec, args, { sink, context: undefined }, { hasPermit: true });
   else sink.onReply(reply);
   return answers;
 }
