@@ -152,6 +152,11 @@ export class Stream<T extends Tree = Tree> {
     return this.tree.size - this.#positionBehind(id);
   }
 
+  /** How many entries there are from `first` to `last`, both included. */
+  countBetween(first: StreamId, last: StreamId): number {
+    return Math.max(0, this.#positionBehind(last) - this.tree.seek(entryKey(first)).position);
+  }
+
   #positionBehind(id: StreamId): number {
     if (compareIds(id, ID_MAX) === 0) return this.tree.size;
     const { isFound, position } = this.tree.seek(entryKey(id));

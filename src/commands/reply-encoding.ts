@@ -98,12 +98,13 @@ export const replyBytesOf = (reply: Reply, itemBytes = 0): number =>
 const USUAL_MESSAGE_MAX = 4 * 1024;
 
 /** A UTF-16 unit counts as a byte. */
-function textBytesOf(reply: Reply): number {
+export function textBytesOf(reply: Reply): number {
   if (typeof reply === "string") return reply.length;
   if (typeof reply !== "object" || reply === null || reply instanceof Slice) return 0;
   if (Array.isArray(reply)) {
     return (reply as readonly Reply[]).reduce<number>((sum, item) => sum + textBytesOf(item), 0);
   }
+  if (reply instanceof LongList) return reply.textBytes;
   if (reply instanceof Status || reply instanceof VerbatimReply) return reply.text.length;
   if (reply instanceof SetReply) return textBytesOf(reply.items);
   if (reply instanceof MapReply) return textBytesOf(reply.entries);

@@ -47,6 +47,8 @@ export class LongList {
   readonly form: ListForm;
   /** Where its items are lists: the items of those, on all levels. */
   readonly innerItems: number;
+  /** Of the texts in it that count towards limits. */
+  readonly textBytes: number = 0;
   constructor(
     length: number,
     valueBytes: number,

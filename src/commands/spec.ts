@@ -39,6 +39,7 @@ type Optional =
   | "run"
   | "steps"
   | "readInSteps"
+  | "countRead"
   | "items"
   | "weigh"
   | "rewrites"
@@ -77,6 +78,7 @@ export function command(fields: CommandFields): CommandSpec {
     run: fields.run,
     steps: fields.steps,
     readInSteps: fields.readInSteps,
+    countRead: fields.countRead,
     items: fields.items,
     weigh: fields.weigh,
     rewrites: fields.rewrites ?? false,

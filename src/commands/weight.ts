@@ -9,7 +9,7 @@ import { decodeCommandFrom } from "./encoding.js";
 import { weightOfArguments } from "./stepwise.js";
 import { COMMANDS } from "./table.js";
 import { DocumentWalks } from "./transactions/document-walks.js";
-import { weightOfLongRead } from "./transactions/long-reads.js";
+import { weightOfRange } from "./transactions/long-reads.js";
 import { bundleOf, readWatched } from "./transactions/transact.js";
 import { Args, type CommandSpec, type WeighedView } from "./types.js";
 
@@ -73,7 +73,7 @@ function weightOfBundleOn(view: WeighedView | undefined, args: Args): number {
     const weight = weightOn(known, spec, own);
     if (spec === undefined) return weight;
     const walked = walks?.weigh({ spec, args: own }) ?? 0;
-    const read = known === undefined ? 0 : weightOfLongRead(known, spec, own);
+    const read = known === undefined ? 0 : weightOfRange(known, spec, own);
     if (mayUncoverWork(spec)) known = undefined;
     return weight + walked + read;
   });

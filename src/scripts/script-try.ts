@@ -14,7 +14,7 @@ import { weightOfArguments } from "../commands/stepwise.js";
 import { COMMANDS, specOf } from "../commands/table.js";
 import { admitted, askedBy } from "../commands/transactions/admitted.js";
 import type { BundledCommand } from "../commands/transactions/bundle.js";
-import { mayBeLongRead, readLong, readUpTo, StoppedRead } from "../commands/transactions/long-reads.js";
+import { isLongRead, readLong } from "../commands/transactions/long-reads.js";
 import { GivenUp } from "../commands/transactions/staged-view.js";
 import { outsideTransactions, runInTransaction } from "../commands/transactions/transact.js";
 import type { Args, CommandSpec, KeyValueView } from "../commands/types.js";
@@ -130,9 +130,8 @@ export class ScriptTry implements RunOptions {
   #runOnView({ spec, args }: BundledCommand): Reply | SteppedCommand {
     const view = this.#view;
     if (mayBeHeavy(spec, args)) return new SteppedCommand(runInSteps(spec, view, args));
-    if (!mayBeLongRead(view, spec, args)) return runInTransaction(spec, view, args);
-    const reply = readUpTo(view, spec, args);
-    return reply instanceof StoppedRead ? new SteppedCommand(readLong(spec, view, args)) : reply;
+    if (isLongRead(view, spec, args)) return new SteppedCommand(readLong(spec, view, args));
+    return runInTransaction(spec, view, args);
   }
 
   #answerFrom(derivation: Derivation, onStep: () => void): Reply {

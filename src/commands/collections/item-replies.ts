@@ -92,7 +92,8 @@ export function* rowInSteps(tree: Tree | undefined, row: ItemRow, form: ListForm
 export const readingRow = (
   find: (view: WeighedView, args: Args) => readonly [Tree | undefined, ItemRow],
   form: ListForm = "list",
-): Pick<CommandSpec, "run" | "readInSteps"> => ({
+): Pick<CommandSpec, "run" | "readInSteps" | "countRead"> => ({
+  countRead: (view, args) => find(view, args)[1].count,
   run(view, args) {
     const [tree, row] = find(view, args);
     return rowReply(tree, row, form);

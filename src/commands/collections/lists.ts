@@ -189,14 +189,10 @@ function parsePositionOptions(args: Args): PositionOptions {
   return { rank, count, lookedAtMax };
 }
 
-/** The elements that an `LPOS` looks at, at most, however long its list is. None when its options are refused. */
-export function searchedItemsMax(args: Args): number {
-  try {
-    return parsePositionOptions(args).lookedAtMax || Number.POSITIVE_INFINITY;
-  } catch (error) {
-    if (error instanceof MinikeyError) return 0;
-    throw error;
-  }
+/** The elements that an `LPOS` looks at, at most. */
+function countSearched(view: WeighedView, args: Args): number {
+  const { lookedAtMax } = parsePositionOptions(args);
+  return Math.min(read(view, args)?.size ?? 0, lookedAtMax || Number.POSITIVE_INFINITY);
 }
 
 const RANK_MAX = 2n ** 63n - 1n;
@@ -415,5 +411,6 @@ export const LIST_COMMANDS: readonly CommandSpec[] = [
     },
     run: (view, args) => atOnce(positionsOf(view, args)),
     readInSteps: positionsOf,
+    countRead: countSearched,
   }),
 ];

@@ -4,7 +4,7 @@ import { weightOfArguments } from "../stepwise.js";
 import type { WeighedView } from "../types.js";
 import type { BundledCommand } from "./bundle.js";
 import { DocumentWalks } from "./document-walks.js";
-import { weightOfLongRead } from "./long-reads.js";
+import { weightOfRange } from "./long-reads.js";
 
 /** The weight of these commands (weight.ts), before any is carried out. Throws as the view does. */
 export function weightOfSlice(view: WeighedView, commands: readonly BundledCommand[]): number {
@@ -16,7 +16,7 @@ export function weightOfSlice(view: WeighedView, commands: readonly BundledComma
 
 function weightOfItems(view: WeighedView, { spec, args }: BundledCommand): number {
   try {
-    return spec.weigh?.(view, args) ?? weightOfLongRead(view, spec, args);
+    return spec.weigh?.(view, args) ?? weightOfRange(view, spec, args);
   } catch (error) {
     // The command answers with that error itself, unless one before it removes the cause.
     if (error instanceof MinikeyError) return 0;

@@ -12,7 +12,6 @@
  * locked.
  */
 import { ByteReader } from "../../codec/byte-reader.js";
-import { GATHERED_BYTES_MAX } from "../../collections/byte-strings.js";
 import { EMPTY_BYTES, type Key } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import type { Work } from "../../core/work.js";
@@ -22,9 +21,7 @@ import { refusedEventually } from "../eventual.js";
 import { listsKeys } from "../listing/scan.js";
 import { lookupsOf, resolveAll } from "../look.js";
 import { lookAmong } from "../look-all.js";
-import { ReadTooLarge } from "../read-size.js";
-import { PairsReply, type Reply } from "../reply.js";
-import { replyBytesOf } from "../reply-encoding.js";
+import type { Reply } from "../reply.js";
 import { runCommand, runInSteps } from "../run.js";
 import { SCRIPT_RUN, scriptSteps } from "../scripting.js";
 import { command, ONE_KEY } from "../spec.js";
@@ -38,7 +35,8 @@ import {
   type WeighedView,
 } from "../types.js";
 import { type BundledCommand, planLookups, TURN_WORK, workOf } from "./bundle.js";
-import { longReadItems, readLong } from "./long-reads.js";
+import { ExecReplies, mayBeRefusedAtOnce, sizeOfReply, tooLongReplies } from "./exec-replies.js";
+import { isLongRead, readLong } from "./long-reads.js";
 import { weightOfSlice } from "./slice-weight.js";
 import { StagedView } from "./staged-view.js";
 
@@ -60,10 +58,6 @@ export function outsideTransactions(spec: CommandSpec): string | undefined {
 
 // --- Carried out ---
 
-/** Of all replies together: they are remembered until the origin has them. */
-const REPLY_BYTES_MAX = 64 * 1024 * 1024;
-/** Of each item in a list, beside its value. */
-const REPLY_ITEM_BYTES = 64;
 /** What is run again when something was not at hand, and the least that a turn does: as `workOf` counts. */
 const SLICE_WORK = 128;
 
@@ -97,7 +91,7 @@ const areUnchanged = (view: KeyValueView, watched: readonly (readonly [Key, numb
 function runAll(view: StagedView, args: Args, lookup: OpcodeLookup): Reply {
   const commands = commandsToRun(view, args, lookup);
   if (commands === undefined) return null;
-  const replies = runEach(view, commands, REPLY_BYTES_MAX);
+  const replies = runEach(view, commands, 0);
   return replies instanceof MinikeyError ? view.giveUp(replies) : replies;
 }
 
@@ -132,37 +126,30 @@ function* inSlices(args: Args, lookup: OpcodeLookup): Slices {
       commands.push(next);
       work += workOf(next);
     }
-    const roomBytes = REPLY_BYTES_MAX - replyBytes;
+    const earlierBytes = replyBytes;
     const findsKeys = commands.some(({ spec }) => spec.isStaged);
-    const run = (view: KeyValueView) => runEach(view, commands, roomBytes);
-    const steps = (view: KeyValueView) => eachInSteps(view, commands, roomBytes);
+    const run = (view: KeyValueView) => runEach(view, commands, earlierBytes);
+    const steps = (view: KeyValueView) => eachInSteps(view, commands, earlierBytes);
     const isHeavyOn = (view: WeighedView) => weightOfSlice(view, commands) > TURN_WORK;
     const own = yield { run, steps, isHeavyOn, work, findsKeys };
     if (!Array.isArray(own)) throw own;
-    replyBytes += sizeOf(own);
+    replyBytes += sizeOfReply(own);
     replies.push(...own);
   }
   return replies;
 }
 
-const sizeOf = (reply: Reply): number =>
-  reply instanceof ReadTooLarge ? Number.POSITIVE_INFINITY : replyBytesOf(reply, REPLY_ITEM_BYTES);
-
-/** An error in place of all replies when these take more than `roomBytes`. */
+/** An error in place of all replies when these are too long. `earlierBytes`: as `ExecReplies` takes them. */
 function runEach(
   view: KeyValueView,
   commands: readonly BundledCommand[],
-  roomBytes: number,
+  earlierBytes: number,
 ): Reply[] | MinikeyError {
-  const replies: Reply[] = [];
-  let replyBytes = 0;
+  const replies = new ExecReplies(earlierBytes);
   for (const { spec, args } of commands) {
-    const reply = runInTransaction(spec, view, args);
-    replyBytes += sizeOf(reply);
-    if (replyBytes > roomBytes) return tooLongReplies();
-    replies.push(reply);
+    if (!replies.tryAdd(spec, runInTransaction(spec, view, args))) return tooLongReplies();
   }
-  return replies;
+  return replies.list;
 }
 
 /** The events are held back with the writes: `expired` of a key that these overwrite comes first. */
@@ -194,7 +181,7 @@ function* inSteps(view: LastingView, args: Args, lookup: OpcodeLookup): Steps {
 function* allInSteps(staged: StagedView, args: Args, lookup: OpcodeLookup): Work<Reply> {
   const commands = commandsToRun(staged, args, lookup);
   if (commands === undefined) return null;
-  const replies = yield* eachInSteps(staged, commands, REPLY_BYTES_MAX);
+  const replies = yield* eachInSteps(staged, commands, 0);
   return replies instanceof MinikeyError ? staged.giveUp(replies) : replies;
 }
 
@@ -202,41 +189,24 @@ function* allInSteps(staged: StagedView, args: Args, lookup: OpcodeLookup): Work
 function* eachInSteps(
   view: KeyValueView,
   commands: readonly BundledCommand[],
-  roomBytes: number,
+  earlierBytes: number,
 ): Work<Reply[] | MinikeyError> {
-  const replies: Reply[] = [];
-  let replyBytes = 0;
+  const replies = new ExecReplies(earlierBytes);
   for (const { spec, args } of commands) {
-    const reply = yield* stepsOf(spec, view, args);
-    replyBytes += sizeOf(reply);
-    if (replyBytes > roomBytes) return tooLongReplies();
-    replies.push(reply);
+    if (!replies.tryAdd(spec, yield* stepsOf(spec, view, args))) return tooLongReplies();
     yield;
   }
-  return replies;
+  return replies.list;
 }
 
 /** As `runInTransaction`. */
 function* stepsOf(spec: CommandSpec, view: KeyValueView, args: Args): Work<Reply> {
   if (spec === SCRIPT_RUN) return yield* scriptSteps(view, args);
   if (spec.steps !== undefined) return yield* runInSteps(spec, view, args);
-  if (longReadItems(view, spec, args) === 0) return runInTransaction(spec, view, args);
+  if (!isLongRead(view, spec, args)) return runInTransaction(spec, view, args);
   const reply = yield* readLong(spec, view, args);
   return mayBeRefusedAtOnce(reply) ? runInTransaction(spec, view, args) : reply;
 }
-
-/**
- * Only so large a range may be refused when it is gathered at once, and not in steps. The two forms of an `XREAD`'s reply have
- * the same entries, which are gathered once.
- */
-export const mayBeRefusedAtOnce = (reply: Reply): boolean =>
-  sizeOf(reply instanceof PairsReply ? reply.pairs : reply) > GATHERED_BYTES_MAX;
-
-const tooLongReplies = (): MinikeyError =>
-  new MinikeyError(
-    "VALUE_TOO_LARGE",
-    `nothing is carried out: the replies would take more than ${REPLY_BYTES_MAX / 1024 / 1024} MiB, with ${REPLY_ITEM_BYTES} bytes more for each item`,
-  );
 
 /** Each is valid during its visit. Throws `MinikeyError` for what `runAll` could not carry out. */
 export function visitBundle(

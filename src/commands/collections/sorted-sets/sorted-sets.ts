@@ -148,7 +148,7 @@ function select(set: SortedSet, { kind, isReversed, limit, range }: RangeOptions
 function ranges(how: {
   kind?: RangeKind;
   isReversed?: boolean;
-}): Pick<CommandSpec, "check" | "run" | "readInSteps"> {
+}): Pick<CommandSpec, "check" | "run" | "readInSteps" | "countRead"> {
   return {
     check: (args) => {
       parseRange(args, 2, how);
@@ -158,6 +158,10 @@ function ranges(how: {
       const set = read(view, args);
       if (set === undefined) return [];
       return rangeReply(set, select(set, options), options.isReversed, options.withScores);
+    },
+    countRead(view, args) {
+      const set = read(view, args);
+      return set === undefined ? 0 : countIn(select(set, parseRange(args, 2, how)));
     },
     *readInSteps(view, args) {
       const options = parseRange(args, 2, how);

@@ -121,6 +121,16 @@ function afterArg(args: Args, i: number, stream: Stream | undefined): StreamId {
   );
 }
 
+function countRead(view: WeighedView, args: Args): number {
+  const { countMax, first, streams } = parseRead(args, "XREAD");
+  let count = 0;
+  for (let i = first; i < first + streams; i += 1) {
+    const stream = readStream(view, args.key(i));
+    count += Math.min(countMax, stream?.countAfter(afterArg(args, i + streams, stream)) ?? 0);
+  }
+  return count;
+}
+
 /** Of the streams behind so many bytes, no entry is an object before it is sent. */
 const SHORT_STREAMS_BYTES_MAX = 1024 * 1024;
 
@@ -286,6 +296,7 @@ export const STREAM_READS: readonly CommandSpec[] = [
     check: (args) => checkRead(args, "XREAD"),
     run: (view, args) => atOnce(reading(view, args, entriesInOneStep)),
     readInSteps: (view, args) => reading(view, args, entriesInSteps),
+    countRead,
     waits: waitsWith("XREAD"),
   }),
   collectionCommand("stream", {

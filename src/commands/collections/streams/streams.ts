@@ -112,7 +112,7 @@ function rangeCount(args: Args): number {
   return count;
 }
 
-function range(isReversed: boolean): Pick<CollectionFields, "check" | "run" | "readInSteps"> {
+function range(isReversed: boolean): Pick<CollectionFields, "check" | "run" | "readInSteps" | "countRead"> {
   const [startAt, endAt] = isReversed ? [3, 2] : [2, 3];
   const asked = (args: Args): EntriesAsked => ({
     first: boundArg(args, startAt, "start"),
@@ -129,6 +129,10 @@ function range(isReversed: boolean): Pick<CollectionFields, "check" | "run" | "r
       if (stream === undefined) return [];
       const entries = asked(args);
       return entries.countMax === 0 ? NO_LIST : entriesIn(stream, entries).reply;
+    },
+    countRead(view, args) {
+      const { first, last, countMax } = asked(args);
+      return Math.min(countMax, readStream(view, args.key(1))?.countBetween(first, last) ?? 0);
     },
     *readInSteps(view, args) {
       const stream = readStream(view, args.key(1));

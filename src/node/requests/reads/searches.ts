@@ -4,7 +4,7 @@
  *
  * Work is counted in the bytes of a document that would take as long to go through.
  */
-import { isSearch, weightOfLongRead } from "../../../commands/transactions/long-reads.js";
+import { isSearch, weightOfRange } from "../../../commands/transactions/long-reads.js";
 import type { Args, CommandSpec, WeighedView } from "../../../commands/types.js";
 import { weightOn } from "../../../commands/weight.js";
 
@@ -25,7 +25,7 @@ export const isWeighedRead = (spec: CommandSpec): boolean => spec.weigh !== unde
 
 /** Of a read of a collection, on that data. */
 export const walkedBytesMax = (view: WeighedView, spec: CommandSpec, args: Args): number =>
-  BYTES_A_WEIGHT * (isSearch(spec) ? weightOfLongRead(view, spec, args) : weightOn(view, spec, args));
+  BYTES_A_WEIGHT * (isSearch(spec) ? weightOfRange(view, spec, args) : weightOn(view, spec, args));
 
 export const mayBeLongSearch = (view: WeighedView, spec: CommandSpec, args: Args): boolean =>
   mayEndEarly(spec) && walkedBytesMax(view, spec, args) >= LARGE_BYTES;

@@ -5,6 +5,7 @@
 import { hasLongList } from "../../../commands/long-lists.js";
 import { type ListForm, LongList, MapReply, ProtocolReply, type Reply } from "../../../commands/reply.js";
 import type { Bytes } from "../../../core/bytes.js";
+import { Queue } from "../../../core/queue.js";
 import { estimateReplyBytes } from "./reply-size.js";
 import { type Protocol, RespWriter } from "./resp-writer.js";
 
@@ -29,7 +30,7 @@ export class LongReply {
   readonly #around = new RespWriter(AROUND_BYTES);
   #aroundWritten = 0;
   /** Those that are not written to their ends. */
-  readonly #sections: Section[] = [];
+  readonly #sections = new Queue<Section>();
   readonly #behind: Bytes[] = [];
   /** What is not written yet takes about so much. */
   leftBytes: number;
@@ -65,10 +66,7 @@ export class LongReply {
   /** Writes the next part. Returns whether it was the last. */
   writePart(writer: RespWriter): boolean {
     const before = writer.length;
-    const [section] = this.#sections;
-    this.#writeAround(writer, section.beforeEnd);
-    this.#writeItems(writer, section);
-    if (section.next === section.list.length) this.#sections.shift();
+    this.#writeSections(writer);
     const isLast = this.#sections.length === 0;
     if (isLast) {
       this.#writeAround(writer, this.#around.length);
@@ -83,15 +81,28 @@ export class LongReply {
     this.#aroundWritten = end;
   }
 
-  #writeItems(writer: RespWriter, section: Section): void {
-    const { list, form } = section;
+  /** As many as fit a part, of which the last may be left unfinished. */
+  #writeSections(writer: RespWriter): void {
     const fullAt = writer.length + PART_BYTES;
-    const count = Math.ceil(PART_ITEMS_MAX / (1 + list.innerItems / Math.max(1, list.length)));
-    const end = Math.min(list.length, section.next + count);
+    for (let roomItems = PART_ITEMS_MAX; roomItems > 0 && writer.length < fullAt; ) {
+      const section = this.#sections.peek();
+      if (section === undefined) return;
+      this.#writeAround(writer, section.beforeEnd);
+      roomItems -= this.#writeItems(writer, section, roomItems, fullAt);
+      if (section.next === section.list.length) this.#sections.shift();
+    }
+  }
+
+  /** Returns how many it has written, with those inside them. */
+  #writeItems(writer: RespWriter, section: Section, roomItems: number, fullAt: number): number {
+    const { list, form, next: first } = section;
+    const itemsEach = 1 + list.innerItems / Math.max(1, list.length);
+    const end = Math.min(list.length, first + Math.ceil(roomItems / itemsEach));
     for (; section.next < end && writer.length < fullAt; section.next += 1) {
       if (form === "pairs" && section.next % 2 === 0) writer.beginArray(2);
       writer.write(list.itemAt(section.next), this.#protocol);
     }
+    return (section.next - first) * itemsEach;
   }
 
   /** Has something sent behind it that is no part of it, and returns what that takes. */

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LongList, PairsReply } from "../../../../src/commands/reply.js";
-import { mayBeRefusedAtOnce } from "../../../../src/commands/transactions/transact.js";
+import { mayBeRefusedAtOnce } from "../../../../src/commands/transactions/exec-replies.js";
 
 /** Each has an id, a list, and four names and values of a byte. */
 const entries = (count: number) => new LongList(count, 8 * count, () => null, "list", 10 * count);

@@ -94,6 +94,7 @@ async function inSteps(
 }
 
 const MEMBERS = listOf(SIZE, (i) => `member ${i}`);
+const FIRST_MEMBERS_OFTEN = listOf(50, () => ["ZRANGE", A, "0", "499"]);
 
 const CASES: readonly (readonly [what: string, commands: readonly Words[], replies: readonly unknown[]])[] = [
   [
@@ -147,6 +148,16 @@ const CASES: readonly (readonly [what: string, commands: readonly Words[], repli
     "a transaction over partitions",
     [multi(["ZINTERSTORE", B, "2", A, A], ["ZCOUNT", B, "0", "14"])],
     [[SIZE, 8]],
+  ],
+  [
+    "a transaction of one partition with many short ranges",
+    [multi(...FIRST_MEMBERS_OFTEN, ["SET", NEAR, "x"])],
+    [[...FIRST_MEMBERS_OFTEN.map(() => MEMBERS.slice(0, 500)), "OK"]],
+  ],
+  [
+    "the same over partitions",
+    [multi(...FIRST_MEMBERS_OFTEN, ["SET", B, "x"])],
+    [[...FIRST_MEMBERS_OFTEN.map(() => MEMBERS.slice(0, 500)), "OK"]],
   ],
   ["a read of one partition", [["ZADD", A, "0", "new"], sharedOf(A)], [1, SIZE + 1]],
 ];
