@@ -17,6 +17,8 @@ import { median, type Row, whole } from "./report.js";
 const VALUE = "v".repeat(VALUE_BYTES);
 const JOB = "j".repeat(10_000);
 const MEGABYTE = Buffer.alloc(1024 * 1024, "v");
+const RANGE_MEMBERS = 1_500;
+const WHOLE_BOARD = ["zrange", "k", "0", "-1", "WITHSCORES"];
 const ITEMS_A_COMMAND = 100;
 const COMMANDS_AT_ONCE = 200;
 /** No machine takes longer to write a key. */
@@ -150,6 +152,19 @@ const LOADS: readonly Load[] = [
     count: 100_000,
     prepare: (client, count) => sendAll(count, () => client.xadd("k", "*", "field", VALUE)),
     run: (client) => client.xrange("k", "-", "+"),
+  },
+  {
+    name: "# ranges of 1,500 members with scores and a write, in one `MULTI`",
+    count: 100,
+    prepare: (client) => fillBoard(client, RANGE_MEMBERS),
+    run: (client, count) => client.multi([...listOf(count, () => WHOLE_BOARD), ["zrem", "k", "none"]]).exec(),
+  },
+  {
+    name: "# such ranges, each before a pipelined write",
+    count: 100,
+    prepare: (client) => fillBoard(client, RANGE_MEMBERS),
+    run: (client, count) =>
+      client.pipeline(listOf(count, () => [WHOLE_BOARD, ["zrem", "k", "none"]]).flat()).exec(),
   },
   { name: "pipelined `ZADD`s of # members, 100 each", count: 50_000, run: fillBoard },
   { name: "# keys that expire at one moment", count: 100_000, prepare: setKeysThatExpire, run: untilEmpty },

@@ -15,7 +15,7 @@ import {
   type Reply,
   SetReply,
 } from "./reply.js";
-import { decodeReplyFrom, encodeReply, textBytesOf, valueBytesOf } from "./reply-encoding.js";
+import { decodeOwnReplyFrom, encodeReply, textBytesOf, valueBytesOf } from "./reply-encoding.js";
 
 /** Fewer are no more objects than a packed list is. */
 const ITEMS_MIN = 4;
@@ -42,16 +42,23 @@ function itemsIn(bytes: Bytes): (i: number) => Reply {
   let next = 0;
   return (i) => {
     if (reader === undefined || i < next) [reader, next] = [new ByteReader(bytes, "packed list"), 0];
-    for (; next < i; next += 1) decodeReplyFrom(reader);
+    for (; next < i; next += 1) decodeOwnReplyFrom(reader);
     next += 1;
-    return decodeReplyFrom(reader);
+    return decodeOwnReplyFrom(reader);
   };
 }
 
-/** The same reply, packed if it is a list, a set, a map or a row of pairs; of an `XREAD`, its streams are. It counts the same towards every limit. */
+/**
+ * The same reply, packed if it is a list, a set, a map or a row of pairs. Of a short list, as a cursor and its items, and of an
+ * `XREAD`, the parts are. It counts the same towards every limit.
+ */
 export function packed(reply: Reply): Reply {
   if (reply instanceof PairsReply)
-    return new PairsReply(reply.pairs.map(([name, value]) => [name, packed(value)]));
+    return new PairsReply(reply.pairs.map(([name, value]) => [name, packedRow(value)]));
+  return Array.isArray(reply) && reply.length < ITEMS_MIN ? reply.map(packedRow) : packedRow(reply);
+}
+
+function packedRow(reply: Reply): Reply {
   const row = rowOf(reply);
   return row === undefined || row[0].length < ITEMS_MIN ? reply : new PackedList(...row);
 }

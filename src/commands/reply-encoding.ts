@@ -200,9 +200,10 @@ export function decodeReply(bytes: Bytes, start = 0, end = bytes.length): Reply 
 }
 
 /** Of bytes that this process has encoded itself: however deep it is, as that of a script may be. */
-export function decodeOwnReply(bytes: Bytes): Reply {
-  return decodeReplyFrom(new ByteReader(bytes, "reply"), Number.NEGATIVE_INFINITY);
-}
+export const decodeOwnReply = (bytes: Bytes): Reply => decodeOwnReplyFrom(new ByteReader(bytes, "reply"));
+
+export const decodeOwnReplyFrom = (reader: ByteReader): Reply =>
+  decodeReplyFrom(reader, Number.NEGATIVE_INFINITY);
 
 /** As {@link decodeReply}, from where `reader` stands; `reader` stands behind the reply afterwards. */
 export function decodeReplyFrom(reader: ByteReader, depth = 0): Reply {

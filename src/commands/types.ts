@@ -450,7 +450,7 @@ export interface CommandSpec {
    * step keeps a page for the next.
    */
   readonly readInSteps: ((view: WeighedView, args: Args) => Work<Reply>) | undefined;
-  /** Of a range or a search: how many items it goes through at most. It reads none of them, and throws as `run` does. */
+  /** Of a range, a scan or a search: how many items it goes through at most. It reads none of them, and throws as `run` does. */
   readonly countRead: ((view: WeighedView, args: Args) => number) | undefined;
   /** Where those items are its last arguments: how many each has, and which is the first. */
   readonly items: { readonly width: number; firstIn(view: LastingView, args: Args): number } | undefined;

@@ -26,7 +26,7 @@ import { allOf, type ItemRow, readingRow } from "./item-replies.js";
 import { inParts, isPartFull } from "./list-parts.js";
 import { hasWords, type InPlaceForm, inPlaceOr, pathToName, removingName, withInPlace } from "./one-item.js";
 import { borrowTree, forManySearches, readTree, spanArg, spanReply, TreeEdit } from "./open.js";
-import { checkScanCursor, scanItems } from "./scan-items.js";
+import { checkScanCursor, countScanned, scanItems } from "./scan-items.js";
 
 const read = (view: WeighedView, args: Args): Tree | undefined => borrowTree(view, args.key(1), "hash");
 
@@ -369,6 +369,7 @@ export const HASH_COMMANDS: readonly CommandSpec[] = [
     ...ANY_OUTPUT,
     summary: "Incrementally iterate hash fields and associated values",
     check: checkScanCursor,
+    countRead: countScanned,
     run: runScan,
   }),
   ...randomCommand("hash", {

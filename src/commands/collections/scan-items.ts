@@ -10,7 +10,8 @@ import { parseCursor } from "../listing/scan.js";
 import { formatDouble } from "../numbers/double-text.js";
 import { type Reply, Slice } from "../reply.js";
 import { isWord, numberArg } from "../spec.js";
-import type { Args } from "../types.js";
+import { itemCountAt } from "../stepwise.js";
+import type { Args, WeighedView } from "../types.js";
 
 const COUNT_DEFAULT = 10;
 
@@ -26,7 +27,7 @@ export function checkScanCursor(args: Args): void {
   parseCursor(args.text(2));
 }
 
-function parseOptions(args: Args): { readonly count: number; readonly glob: Glob | undefined } {
+function parseWords(args: Args): { readonly count: number; readonly pattern: Key } {
   let count = COUNT_DEFAULT;
   let pattern = "*";
   for (let i = 3; i < args.count; i += 2) {
@@ -37,8 +38,17 @@ function parseOptions(args: Args): { readonly count: number; readonly glob: Glob
     } else if (isWord(args, i, "MATCH")) pattern = patternArg(args, i + 1);
     else throw syntaxError();
   }
-  return { count: Math.min(count, COUNT_MAX), glob: pattern === "*" ? undefined : globOfItems(pattern) };
+  return { count: Math.min(count, COUNT_MAX), pattern };
 }
+
+function parseOptions(args: Args): { readonly count: number; readonly glob: Glob | undefined } {
+  const { count, pattern } = parseWords(args);
+  return { count, glob: pattern === "*" ? undefined : globOfItems(pattern) };
+}
+
+/** As `countRead`, but for the rest of its last leaf. */
+export const countScanned = (view: WeighedView, args: Args): number =>
+  Math.min(parseWords(args).count, itemCountAt(view, args.key(1)));
 
 function globOfItems(pattern: Key): Glob {
   const glob = new Glob(pattern);

@@ -25,7 +25,7 @@ import { borrowTree, forManySearches, readTree, spanArg, spanReply, TreeEdit } f
 import { removingAt } from "./positions.js";
 import { choosePositions, itemsAt } from "./random-items.js";
 import { distinctKeys, type KeyArgs } from "./repeated-keys.js";
-import { checkScanCursor, scanItems } from "./scan-items.js";
+import { checkScanCursor, countScanned, scanItems } from "./scan-items.js";
 
 const NO_VALUE = spanOf(EMPTY_BYTES);
 
@@ -272,6 +272,7 @@ export const SET_COMMANDS: readonly CommandSpec[] = [
     ...ANY_OUTPUT,
     summary: "Incrementally iterate Set elements",
     check: checkScanCursor,
+    countRead: countScanned,
     run: (view, args) =>
       scanItems(read(view, args), args, ({ keyStart, keyEnd }, bytes) => [
         new Slice(bytes, keyStart, keyEnd),

@@ -21,6 +21,10 @@ const UNPACKED_BYTES_MAX = SHORT_ITEMS_MAX * ITEM_BYTES;
 export const sizeOfReply = (reply: Reply): number =>
   reply instanceof ReadTooLarge ? Number.POSITIVE_INFINITY : replyBytesOf(reply, ITEM_BYTES);
 
+/** Whether nobody looks into such replies on their way to the client, as a derived command does into others. */
+const isPassedOn = (group: CommandSpec["group"]): boolean =>
+  group === "scripting" || COLLECTION_GROUPS.has(group);
+
 export class ExecReplies {
   readonly list: Reply[] = [];
   #sizeBytes: number;
@@ -32,7 +36,7 @@ export class ExecReplies {
 
   /** False when they are too long with it. */
   tryAdd({ group }: CommandSpec, reply: Reply): boolean {
-    const isPacked = this.#sizeBytes > UNPACKED_BYTES_MAX && COLLECTION_GROUPS.has(group);
+    const isPacked = this.#sizeBytes > UNPACKED_BYTES_MAX && isPassedOn(group);
     this.#sizeBytes += sizeOfReply(reply);
     if (this.#sizeBytes > SIZE_BYTES_MAX) return false;
     this.list.push(isPacked && !hasLongList(reply) ? packed(reply) : reply);

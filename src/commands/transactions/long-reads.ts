@@ -32,7 +32,7 @@ function itemsReadBy(view: WeighedView, spec: CommandSpec, args: Args): number {
 
 /** Never one of several streams: in steps the short ranges among them would be a `LongList`, too. */
 export function isLongRead(view: WeighedView, spec: CommandSpec, args: Args): boolean {
-  if (spec.countRead === undefined) return false;
+  if (spec.countRead === undefined || spec.readInSteps === undefined) return false;
   const keyAt = firstKeyArgument(spec.keys, args);
   if (keyAt !== lastKeyArgument(spec.keys, args)) return false;
   return (

@@ -15,7 +15,7 @@ import { drawing } from "../draws.js";
 import { answeringEach, counting, itemByItem } from "../item-by-item.js";
 import { hasWords, type InPlaceForm, withInPlace } from "../one-item.js";
 import { borrowSortedSet, forManySearches, readSortedSet, SortedSetEdit, spanArg } from "../open.js";
-import { checkScanCursor, scanSortedSet } from "../scan-items.js";
+import { checkScanCursor, countScanned, scanSortedSet } from "../scan-items.js";
 import { ADD, INCREMENT_BY, scoreReply } from "./sorted-set-additions.js";
 import {
   countIn,
@@ -389,6 +389,7 @@ export const SORTED_SET_COMMANDS: readonly CommandSpec[] = [
     tips: ["nondeterministic_output"],
     summary: "Incrementally iterate sorted sets elements and associated scores",
     check: checkScanCursor,
+    countRead: countScanned,
     run: (view, args) => scanSortedSet(read(view, args), args),
   }),
   ...randomCommand("sorted-set", {

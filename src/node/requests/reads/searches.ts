@@ -20,12 +20,17 @@ export const SEARCHED_PAGE_BYTES_MAX = 512 * 1024;
 /** Whether it is a search. */
 export const mayEndEarly = (spec: CommandSpec): boolean => isSearch(spec) || spec.name === "XPENDING";
 
+/** A search or a scan. A range needs no weight ahead of a write: it takes steps when it turns out long (read-runner.ts). */
+const goesByItemsRead = (spec: CommandSpec): boolean =>
+  spec.countRead !== undefined && (spec.readInSteps === undefined || isSearch(spec));
+
 /** Whether `walkedBytesMax` applies to it. */
-export const isWeighedRead = (spec: CommandSpec): boolean => spec.weigh !== undefined || isSearch(spec);
+export const isWeighedRead = (spec: CommandSpec): boolean =>
+  spec.weigh !== undefined || goesByItemsRead(spec);
 
 /** Of a read of a collection, on that data. */
 export const walkedBytesMax = (view: WeighedView, spec: CommandSpec, args: Args): number =>
-  BYTES_A_WEIGHT * (isSearch(spec) ? weightOfRange(view, spec, args) : weightOn(view, spec, args));
+  BYTES_A_WEIGHT * (goesByItemsRead(spec) ? weightOfRange(view, spec, args) : weightOn(view, spec, args));
 
 export const mayBeLongSearch = (view: WeighedView, spec: CommandSpec, args: Args): boolean =>
   mayEndEarly(spec) && walkedBytesMax(view, spec, args) >= LARGE_BYTES;

@@ -57,6 +57,9 @@ const RANGES = {
   "ZRANGE board 0 -1 WITHSCORES": 600,
   "ZRANGEBYSCORE board (10 20": 80,
   "ZREVRANGEBYSCORE board +inf -inf LIMIT 290 50": 20,
+  "SSCAN set 0 COUNT 1000": 300,
+  "HSCAN hash 0 MATCH item* COUNT 20": 40,
+  "ZSCAN board 0": 20,
   "XRANGE stream - +": 1_200,
   "XREVRANGE stream 100 (80": 80,
   "XRANGE stream 7 + COUNT 10": 40,
@@ -115,6 +118,12 @@ test("a packed list has memory of its own, and gives its items in any order", ()
     texts,
     ["d", "d", "a", "e", "b"].map((text) => `$1\r\n${text}\r\n`),
   );
+});
+
+test("its items may be as deep as a script makes them", () => {
+  const deep = listOf(100, String).reduce<Reply>((inner) => [inner], 1);
+  const reply = listOf(4, () => deep);
+  assert.equal(sent(packed(reply), 2).text, sent(reply, 2).text);
 });
 
 test("two forms of a reply that differ in more than pairs stay as they are", () => {

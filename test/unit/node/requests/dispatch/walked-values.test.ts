@@ -86,6 +86,22 @@ for (const [pending, waits] of [
   });
 }
 
+for (const [count, waits] of [
+  [100, false],
+  [2_000, true],
+] as const) {
+  test(`a write ${waits ? "waits" : "does not wait"} for many scans of ${count} members`, async (t) => {
+    const read = ["SSCAN", "set", "0", "MATCH", "new", "COUNT", `${count}`];
+    const pipeline = [...listOf(READS, () => read), ["SADD", "set", "new"]];
+    const { answers, readsAtWrites } = await observe(
+      t,
+      [["SADD", "set", ...listOf(3_000, String)]],
+      pipeline,
+    );
+    assert.deepEqual([(answers as unknown[]).at(-1), readsAtWrites], [1, [waits ? READS : 0]]);
+  });
+}
+
 const PAIRS = 200;
 /** So often the writes have waited for reads. */
 const roundsOf = (readsAtWrites: readonly number[]): number => new Set(readsAtWrites).size;
