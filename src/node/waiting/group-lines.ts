@@ -11,7 +11,7 @@ export class GroupLines implements AwaitedKeys {
   readonly view: StoreView;
   readonly keys = new Map<Key, KeyLines>();
   readonly written = new Set<Key>();
-  isGathering = false;
+  isInGracePeriod = false;
   /**
    * Keys for which the next review calls. They were locked: should their transaction be given up, nothing is written. Or their
    * many lines were not looked at after a write.

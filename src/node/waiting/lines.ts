@@ -11,19 +11,19 @@ import type { GroupId, NodeId } from "../../core/ids.js";
 import { visitAll, type Work } from "../../core/work.js";
 import type { Clock } from "../../ports/clock.js";
 import type { StoreView } from "../partition/store-view.js";
-import type { Backlog } from "./backlog.js";
 import { DelayQueue } from "./delay-queue.js";
 import { Digest } from "./digest.js";
 import type { WaitNews } from "./frames.js";
-import { GATHERING_MS, Gathering } from "./gathering.js";
+import { GRACE_PERIOD_MS, GracePeriod } from "./grace-period.js";
 import { GroupLines } from "./group-lines.js";
 import { HandOvers } from "./hand-overs.js";
 import { type Awaited, KeyLine, lineName } from "./key-line.js";
 import type { Waiter } from "./line.js";
+import type { TaskQueue } from "./task-queue.js";
 
 export interface LinesHost {
   readonly clock: Pick<Clock, "after" | "monotonicMs">;
-  readonly backlog: Pick<Backlog, "add">;
+  readonly tasks: Pick<TaskQueue, "add">;
   /** It has not been heard for seconds. */
   readonly isSilent: (node: NodeId) => boolean;
   /** The partition's data, if it is here. */
@@ -58,7 +58,7 @@ interface NodePlaces {
   readonly digest: Digest;
 }
 
-/** Of one partition in one `callNext`: a flush, or the end of a gathering, counts as a write to all. */
+/** Of one partition in one `callNext`: a flush, or the end of a grace period, counts as a write to all. */
 const WRITTEN_KEYS_MAX = 128;
 
 export class Lines {
@@ -66,15 +66,15 @@ export class Lines {
   readonly #groups = new Map<GroupId, GroupLines>();
   readonly #places = new Map<NodeId, NodePlaces>();
   readonly #handOvers: HandOvers;
-  readonly #gathering: Gathering;
+  readonly #gracePeriod: GracePeriod;
   readonly #unconfirmed: DelayQueue<Place>;
 
   constructor(host: LinesHost) {
     this.#host = host;
     this.#handOvers = new HandOvers(host.clock);
-    this.#gathering = new Gathering(host.clock, host.backlog);
-    this.#unconfirmed = new DelayQueue(host.clock, GATHERING_MS, (places) =>
-      host.backlog.add(visitAll(places.values(), (place) => this.#confirm(place), 1)),
+    this.#gracePeriod = new GracePeriod(host.clock, host.tasks);
+    this.#unconfirmed = new DelayQueue(host.clock, GRACE_PERIOD_MS, (places) =>
+      host.tasks.add(visitAll(places.values(), (place) => this.#confirm(place), 1)),
     );
   }
 
@@ -90,9 +90,9 @@ export class Lines {
       this.#host.sendAway({ node, number, sinceMs, count });
       return;
     }
-    if (group.keys.size === 0 && (!isNew || this.#gathering.mayHearMore(this.#host.sinceElectedMs(id))))
-      this.#gather(group);
-    if (!isNew) this.#gathering.noteRetold();
+    if (group.keys.size === 0 && (!isNew || this.#gracePeriod.mayHearMore(this.#host.sinceElectedMs(id))))
+      this.#beginGracePeriod(group);
+    if (!isNew) this.#gracePeriod.noteRetold();
     const awaited = { key, type, consumerGroup };
     const line = group.lineOf(awaited, () => this.#newLine(group, awaited));
     const isOtherType = this.#hasOtherType(group, awaited);
@@ -114,7 +114,7 @@ export class Lines {
     if (this.#placeOf(node, number) !== place) return;
     // What its key has may be for it, which it is to hear first.
     if (group.written.has(line.awaited.key)) this.#callFor(group, line);
-    if (group.isGathering) this.#unconfirmed.add(place);
+    if (group.isInGracePeriod) this.#unconfirmed.add(place);
     else if (place.needsTypeCheck && this.#hasOtherType(group, line.awaited)) this.#host.call(place);
     else this.#host.confirm(place);
   }
@@ -148,10 +148,10 @@ export class Lines {
   }
 
   /** Clients may have waited at another leader for longer than the first one that this node hears of. */
-  #gather(group: GroupLines): void {
-    group.isGathering = true;
-    this.#gathering.begin(() => {
-      group.isGathering = false;
+  #beginGracePeriod(group: GroupLines): void {
+    group.isInGracePeriod = true;
+    this.#gracePeriod.begin(() => {
+      group.isInGracePeriod = false;
       group.noteAllWritten();
     });
   }
@@ -225,8 +225,8 @@ export class Lines {
     if (group.written.size > 0) this.#host.onWritten();
   }
 
-  #callFor({ id, view, isGathering, calling }: GroupLines, line: KeyLine): void {
-    if ((isGathering && !line.isOfReaders) || this.#host.viewOf(id) !== view) return;
+  #callFor({ id, view, isInGracePeriod, calling }: GroupLines, line: KeyLine): void {
+    if ((isInGracePeriod && !line.isOfReaders) || this.#host.viewOf(id) !== view) return;
     for (const waiter of line.callDue(this.#host.clock.monotonicMs())) this.#host.call(waiter);
     for (const waiter of line.newlyDue()) this.#host.tellDue(waiter);
     if (line.hasCalled) calling.add(line);

@@ -14,7 +14,7 @@
  * Nobody is forgotten: where another leads, where a connection was lost, or where a node knows of others than it should, it is
  * told anew, with the time since when each one waits. All of it is hints, so a turn for nothing does no harm.
  *
- * All news is heard in the order in which it was told, and behind what is in the `Backlog` already.
+ * All news is heard in the order in which it was told, and behind what is in the `TaskQueue` already.
  */
 import { REPLY_ITEMS_MAX } from "../../commands/collections/reply-size.js";
 import type { Bytes, Key } from "../../core/bytes.js";
@@ -27,13 +27,13 @@ import type { RequestContext } from "../protocol/database.js";
 import type { Selected } from "../protocol/select-number.js";
 import type { Wait, WaitControl, WaitedFor } from "../protocol/wait-control.js";
 import type { Groups } from "../replication/groups.js";
-import { Backlog } from "./backlog.js";
 import { Digest } from "./digest.js";
 import { decodeWaitingNews, type WaitingNews } from "./frames.js";
 import { Lines } from "./lines.js";
 import { Outbox } from "./outbox.js";
 import { type Client, isConfirmed, type Partition, type Place } from "./places.js";
 import { ReaderTurns } from "./reader-turns.js";
+import { TaskQueue } from "./task-queue.js";
 
 /** The connection takes nothing for now: Raft has filled it. */
 const RETRY_MS = 10;
@@ -72,7 +72,7 @@ export class Waits implements WaitControl {
   readonly #places = new Map<number, Place>();
   readonly #partitions = new Map<GroupId, Partition>();
   readonly #outbox: Outbox;
-  readonly #backlog: Backlog;
+  readonly #tasks: TaskQueue;
   /** Nodes that know, or may know, of somebody here. */
   readonly #informed = new Set<NodeId>();
   #lastNumber = 0;
@@ -91,10 +91,10 @@ export class Waits implements WaitControl {
   constructor(host: WaitsHost) {
     this.#host = host;
     this.#outbox = new Outbox(host.transport);
-    this.#backlog = new Backlog(host.clock);
+    this.#tasks = new TaskQueue(host.clock);
     this.#lines = new Lines({
       clock: host.clock,
-      backlog: this.#backlog,
+      tasks: this.#tasks,
       isSilent: (node) => node !== host.self && host.view.stateOf(node) !== "active",
       viewOf: (group) => (this.#isStopped ? undefined : host.groups.serving(group)?.machine.view),
       sinceElectedMs: (group) => host.groups.sinceElectedMs(group),
@@ -134,7 +134,7 @@ export class Waits implements WaitControl {
     };
     this.#clients.add(client);
     // Without a keyspace there is no leader to call a reader of streams, whose command may be an error at once.
-    this.#backlog.add(this.#placing(client, type === "stream" && firstGroup === "none"));
+    this.#tasks.add(this.#placing(client, type === "stream" && firstGroup === "none"));
     return {
       again: () => {
         client.isTrying = false;
@@ -259,7 +259,7 @@ export class Waits implements WaitControl {
   #end(client: Client): void {
     if (!this.#clients.delete(client)) return;
     client.state = "ended";
-    this.#backlog.add(this.#leavingAll(client));
+    this.#tasks.add(this.#leavingAll(client));
   }
 
   *#leavingAll({ places }: Client): Work {
@@ -297,7 +297,7 @@ export class Waits implements WaitControl {
     const mayHaveMoved = this.#host.epoch() !== this.#epoch || this.#isUnsettled;
     if (mayHaveMoved && !this.#isSettling) {
       this.#isSettling = true;
-      this.#backlog.add(this.#settlingAll());
+      this.#tasks.add(this.#settlingAll());
     }
     for (const group of this.#partitions.values()) this.#follow(group);
     const nowMs = this.#host.clock.monotonicMs();
@@ -306,7 +306,7 @@ export class Waits implements WaitControl {
     this.#followClock();
     this.#lines.run();
     this.#tellDigests();
-    this.#backlog.add(visitAll([...this.#withheld].values(), ({ readerTurns }) => readerTurns?.release(), 1));
+    this.#tasks.add(visitAll([...this.#withheld].values(), ({ readerTurns }) => readerTurns?.release(), 1));
     this.#withheld.clear();
   }
 
@@ -341,7 +341,7 @@ export class Waits implements WaitControl {
     this.#lines.onReplaced(group);
   }
 
-  /** The engines are about to be closed: what is left in the backlog, or comes with a timer, reads no key. */
+  /** The engines are about to be closed: what is left in the task queue, or comes with a timer, reads no key. */
   stop(): void {
     this.#isStopped = true;
   }
@@ -351,13 +351,13 @@ export class Waits implements WaitControl {
   onDown(node: NodeId): void {
     this.#outbox.take(node);
     this.#informed.delete(node);
-    this.#backlog.add(this.#lines.forgetting(node));
+    this.#tasks.add(this.#lines.forgetting(node));
     for (const group of this.#partitions.values()) if (group.toldTo === node) group.toldTo = undefined;
   }
 
   /** Throws `MinikeyError` for a malformed body. */
   onFrame(from: NodeId, body: Bytes): void {
-    this.#backlog.add(this.#hearing(from, decodeWaitingNews(body)));
+    this.#tasks.add(this.#hearing(from, decodeWaitingNews(body)));
   }
 
   *#hearing(from: NodeId, all: readonly WaitingNews[]): Work {
@@ -412,7 +412,7 @@ export class Waits implements WaitControl {
   #giveTurn(client: Client, key: Key): void {
     if (client.state === "ended") return;
     // It may look at each of its keys now.
-    if (!client.isTrying) this.#backlog.charge(client.places.length);
+    if (!client.isTrying) this.#tasks.charge(client.places.length);
     client.isTrying = true;
     client.onTurn(key);
   }
@@ -470,7 +470,7 @@ export class Waits implements WaitControl {
     this.#isRunDue = false;
     this.#lines.callNext();
     const { self, clock } = this.#host;
-    for (const own of this.#outbox.take(self)) this.#backlog.add(this.#hearing(self, own));
+    for (const own of this.#outbox.take(self)) this.#tasks.add(this.#hearing(self, own));
     const outcome = this.#outbox.send(self);
     if (outcome === "more") this.#flushSoon();
     else if (outcome === "full") clock.after(RETRY_MS, () => this.#flushSoon());

@@ -6,12 +6,12 @@ import type { SimCluster, SimNode } from "../../../../sim/cluster/cluster.js";
 import { listOf } from "../../../../src/core/lists.js";
 import { StoreView } from "../../../../src/node/partition/store-view.js";
 import type { Wait, WaitedFor } from "../../../../src/node/protocol/wait-control.js";
-import { STEPS_A_TURN } from "../../../../src/node/waiting/backlog.js";
 import { Digest } from "../../../../src/node/waiting/digest.js";
 import { encodeWaitingNews } from "../../../../src/node/waiting/frames.js";
 import { KeyLine } from "../../../../src/node/waiting/key-line.js";
 import { KeyLines } from "../../../../src/node/waiting/key-lines.js";
 import { Lines } from "../../../../src/node/waiting/lines.js";
+import { STEPS_A_TURN } from "../../../../src/node/waiting/task-queue.js";
 import { ask, mostInOneTurn, narrowLinesTo, pass, startedCluster, until } from "../scenario.js";
 
 const KEYS = 1_000;

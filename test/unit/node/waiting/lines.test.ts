@@ -4,9 +4,9 @@ import { type TestContext, test } from "node:test";
 import { SimDisk } from "../../../../sim/disk/sim-disk.js";
 import { type GroupId, groupId, nodeId } from "../../../../src/core/ids.js";
 import { StoreView } from "../../../../src/node/partition/store-view.js";
-import { Backlog } from "../../../../src/node/waiting/backlog.js";
 import { KeyLine } from "../../../../src/node/waiting/key-line.js";
 import { Lines } from "../../../../src/node/waiting/lines.js";
+import { TaskQueue } from "../../../../src/node/waiting/task-queue.js";
 import { openMemoryEngine } from "../../../../src/storage/memory/engine.js";
 import { HandClock } from "../../../support/hand-clock.js";
 import { LogRecorder } from "../../../support/log-recorder.js";
@@ -24,7 +24,7 @@ async function elected(t: TestContext) {
   const called: string[] = [];
   const lines: Lines = new Lines({
     clock,
-    backlog: new Backlog(clock),
+    tasks: new TaskQueue(clock),
     isSilent: () => false,
     viewOf: (id) => views.get(id),
     sinceElectedMs: () => clock.monotonicMs() - electedMs,

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { countUpTo } from "../../../../src/core/work.js";
-import { Backlog, STEPS_A_TURN } from "../../../../src/node/waiting/backlog.js";
+import { STEPS_A_TURN, TaskQueue } from "../../../../src/node/waiting/task-queue.js";
 
 function start() {
   const timers: (() => void)[] = [];
-  const backlog = new Backlog({
+  const tasks = new TaskQueue({
     after(_delayMs, run) {
       timers.push(run);
       return () => undefined;
@@ -17,10 +17,10 @@ function start() {
       done.push(name);
       onStep?.();
     };
-    backlog.add(countUpTo(steps, step, 1));
+    tasks.add(countUpTo(steps, step, 1));
   };
   const turn = (): void => (timers.shift() ?? assert.fail("nothing is left"))();
-  return { backlog, timers, done, add, turn };
+  return { tasks, timers, done, add, turn };
 }
 
 test("a little work is done at once, and what it adds is done behind it", () => {
@@ -40,7 +40,7 @@ test("much work takes several turns, and nothing overtakes it", () => {
   assert.deepEqual(done.slice(2 * STEPS_A_TURN), ["a", "b"]);
 });
 
-test("a backlog to which more comes in each turn than a turn usually does stops growing", () => {
+test("a task queue to which more comes in each turn than a turn usually does stops growing", () => {
   const { done, add, turn } = start();
   const doneInTurn = (): number => {
     done.length = 0;

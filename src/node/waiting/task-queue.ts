@@ -8,12 +8,12 @@ import type { Clock } from "../../ports/clock.js";
 /** A step is about one client's wait for one key, and takes some microseconds. */
 export const STEPS_A_TURN = 512;
 
-export class Backlog {
+export class TaskQueue {
   readonly #clock: Pick<Clock, "after">;
-  readonly #jobs = new Set<Work>();
+  readonly #tasks = new Set<Work>();
   /** Not counted anew in each turn, which would take a timer for each. */
   #stepsLeft = STEPS_A_TURN;
-  /** Jobs are being done, or go on in the next turn. */
+  /** Tasks are being done, or go on in the next turn. */
   #isBusy = false;
 
   constructor(clock: Pick<Clock, "after">) {
@@ -21,7 +21,7 @@ export class Backlog {
   }
 
   add(work: Work): void {
-    this.#jobs.add(work);
+    this.#tasks.add(work);
     if (!this.#isBusy) this.#run();
   }
 
@@ -33,26 +33,26 @@ export class Backlog {
   #run(): void {
     this.#isBusy = true;
     try {
-      for (const job of this.#jobs) {
-        if (!this.#advance(job)) break;
-        this.#jobs.delete(job);
+      for (const task of this.#tasks) {
+        if (!this.#advance(task)) break;
+        this.#tasks.delete(task);
       }
     } finally {
-      // After a throw the other jobs are still owed.
-      this.#isBusy = this.#jobs.size > 0;
+      // After a throw the other tasks are still owed.
+      this.#isBusy = this.#tasks.size > 0;
       if (this.#isBusy) this.#clock.after(0, () => this.#onTurn());
     }
   }
 
   /** False when the turn's steps are spent first. */
-  #advance(job: Work): boolean {
-    for (; this.#stepsLeft > 0; this.#stepsLeft -= 1) if (job.next().done === true) return true;
+  #advance(task: Work): boolean {
+    for (; this.#stepsLeft > 0; this.#stepsLeft -= 1) if (task.next().done === true) return true;
     return false;
   }
 
   #onTurn(): void {
-    // Nothing slows down the nodes that send: a backlog that grows gets longer turns, or it would fill the memory.
-    this.#stepsLeft = Math.max(STEPS_A_TURN, this.#jobs.size);
+    // Nothing slows down the nodes that send: a task queue that grows gets longer turns, or it would fill the memory.
+    this.#stepsLeft = Math.max(STEPS_A_TURN, this.#tasks.size);
     this.#run();
   }
 }

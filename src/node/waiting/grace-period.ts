@@ -1,27 +1,27 @@
-/** How long a new leader hears from the nodes who has been waiting, before it calls the first. */
+/** A new leader's grace period: it hears from the nodes who has been waiting, before it calls the first (docs/adr/0031). */
 import { inOneStep } from "../../core/work.js";
 import type { Clock } from "../../ports/clock.js";
-import type { Backlog } from "./backlog.js";
+import type { TaskQueue } from "./task-queue.js";
 
-export const GATHERING_MS = 100;
+export const GRACE_PERIOD_MS = 100;
 /** So many in that time are part of a crowd, which takes longer to tell of. */
 const CROWD = 128;
 /** Nobody is served meanwhile, so no round begins after this time whatever comes. */
-const GATHERING_MS_MAX = 3_000;
+const GRACE_PERIOD_MS_MAX = 3_000;
 
-type GatheringClock = Pick<Clock, "after" | "monotonicMs">;
+type GracePeriodClock = Pick<Clock, "after" | "monotonicMs">;
 
-export class Gathering {
-  readonly #clock: GatheringClock;
-  readonly #backlog: Pick<Backlog, "add">;
+export class GracePeriod {
+  readonly #clock: GracePeriodClock;
+  readonly #tasks: Pick<TaskQueue, "add">;
   /** Of all partitions: a node tells of one after the other. */
   #retold = 0;
   /** When that last came to a multiple of `CROWD`. */
   #crowdHeardMs = Number.NEGATIVE_INFINITY;
 
-  constructor(clock: GatheringClock, backlog: Pick<Backlog, "add">) {
+  constructor(clock: GracePeriodClock, tasks: Pick<TaskQueue, "add">) {
     this.#clock = clock;
-    this.#backlog = backlog;
+    this.#tasks = tasks;
   }
 
   /** A node has told of a wait that had begun before. */
@@ -32,17 +32,17 @@ export class Gathering {
 
   /** Whether nodes may have yet to tell of a partition whose election this node has won so long ago. */
   mayHearMore(sinceElectedMs: number): boolean {
-    const isHearingCrowd = this.#clock.monotonicMs() - this.#crowdHeardMs < GATHERING_MS;
-    return sinceElectedMs < (isHearingCrowd ? GATHERING_MS_MAX : GATHERING_MS);
+    const isHearingCrowd = this.#clock.monotonicMs() - this.#crowdHeardMs < GRACE_PERIOD_MS;
+    return sinceElectedMs < (isHearingCrowd ? GRACE_PERIOD_MS_MAX : GRACE_PERIOD_MS);
   }
 
-  begin(onEnd: () => void, endMs = this.#clock.monotonicMs() + GATHERING_MS_MAX): void {
+  begin(onEnd: () => void, endMs = this.#clock.monotonicMs() + GRACE_PERIOD_MS_MAX): void {
     const before = this.#retold;
     const endRound = (): void => {
       if (this.#retold - before >= CROWD && this.#clock.monotonicMs() < endMs) this.begin(onEnd, endMs);
       else onEnd();
     };
     // Behind all that has arrived by then.
-    this.#clock.after(GATHERING_MS, () => this.#backlog.add(inOneStep(endRound)));
+    this.#clock.after(GRACE_PERIOD_MS, () => this.#tasks.add(inOneStep(endRound)));
   }
 }
