@@ -9,7 +9,7 @@ import { ScanCursors } from "./listing/scan-cursor.js";
 import { planQuery } from "./plan.js";
 import type { Reply } from "./reply.js";
 import { runCommand } from "./run.js";
-import { type Scripts, SlowScript } from "./script-runner.js";
+import { type Scripts, TooLongForTurn } from "./script-runner.js";
 import { COMMANDS } from "./table.js";
 import { Draft } from "./transactions/draft.js";
 import { KeyListings, type ListingSource } from "./transactions/key-listings.js";
@@ -74,7 +74,7 @@ export function runOnNothing(
     if (spec.routing === "query") return answerQuery(spec, args);
     return spec.routing === "all" ? driveAll(spec, args, view) : runCommand(spec, view, args);
   } catch (error) {
-    if (error instanceof WouldWrite || error instanceof SlowScript) return undefined;
+    if (error instanceof WouldWrite || error instanceof TooLongForTurn) return undefined;
     if (error instanceof MinikeyError) return error;
     throw error;
   }

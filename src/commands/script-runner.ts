@@ -52,10 +52,10 @@ export interface PortableRun extends Pick<ScriptRun, "name" | "isReadOnly" | "em
 }
 
 /**
- * Thrown through all commands by a script that takes too long to run at once, or by a heavy transaction with one: it is to begin
- * again, in steps.
+ * Thrown through all commands by what would hold up the event loop if it ran at once: a slow script, or a heavy `MULTI` that
+ * has a script, however quick. It is to begin again, in steps.
  */
-export class SlowScript extends Error {}
+export class TooLongForTurn extends Error {}
 
 /** A node's scripts. */
 export interface Scripts {
@@ -72,7 +72,7 @@ export interface Scripts {
   flush(): void;
   /** Returns the run's number. Throws `NO_SCRIPT`, and `BAD_REQUEST` for one that says it writes where it may not. */
   begin(run: ScriptRun): number;
-  /** Carries the run out, to its end; again when an entry was missing. Throws `SlowScript`. */
+  /** Carries the run out, to its end; again when an entry was missing. Throws `TooLongForTurn`. */
   carryOut(run: number, view: KeyValueView, args: Args): Reply;
   /** The same, however long it takes. Steps that have begun are given up by the run's next try, and by its end. */
   steps(run: number, view: KeyValueView, args: Args): Work<Reply>;

@@ -8,7 +8,7 @@
 
 import type { Span } from "../collections/node.js";
 import type { Reply } from "../commands/reply.js";
-import { SlowScript } from "../commands/script-runner.js";
+import { TooLongForTurn } from "../commands/script-runner.js";
 import type { Args } from "../commands/types.js";
 import { assert } from "../core/assert.js";
 import { latin1ToBytes } from "../core/bytes.js";
@@ -138,7 +138,7 @@ export class LuaEngine {
   }
 
   /**
-   * At once. The script's errors are replies. Throws `SlowScript` when it has not ended by `untilMs`, and `MinikeyError` when it
+   * At once. The script's errors are replies. Throws `TooLongForTurn` when it has not ended by `untilMs`, and `MinikeyError` when it
    * is not known, or was stopped: then it has come to nothing.
    */
   run(options: RunOptions, untilMs: number): Reply {
@@ -364,7 +364,7 @@ function* throwingThrough(steps: Work<Reply>): Work<Reply> {
 function reasonOf(error: unknown): unknown {
   if (error instanceof Thrown) return error.cause;
   if (error instanceof LuaEnded || isTrap(error)) return error;
-  if (error instanceof SlowScript || error instanceof MinikeyError) return error;
+  if (error instanceof TooLongForTurn || error instanceof MinikeyError) return error;
   const what =
     error instanceof ScriptStopped
       ? `stopped: it ran for longer than ${STEP_MS_MAX} ms without a pause`

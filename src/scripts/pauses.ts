@@ -3,7 +3,7 @@
  * between two steps of a command (paused-call.ts). Only one of its threads may: its own, or that of its innermost `pcall`
  * (protected-calls.ts).
  */
-import { SlowScript } from "../commands/script-runner.js";
+import { TooLongForTurn } from "../commands/script-runner.js";
 import { assert } from "../core/assert.js";
 import { type CallSteps, PausedCall } from "./paused-call.js";
 import type { LuaStack } from "./state.js";
@@ -59,7 +59,7 @@ export class Pauses {
   readonly look = (): number => {
     const nowMs = this.#nowMs();
     if (nowMs <= this.#untilMs) return nowMs;
-    throw this.#isAtOnce ? new SlowScript() : new ScriptStopped();
+    throw this.#isAtOnce ? new TooLongForTurn() : new ScriptStopped();
   };
 
   /** As `look`. */

@@ -6,7 +6,7 @@ import {
   type Publication,
   type ScriptRun,
   type Scripts,
-  SlowScript,
+  TooLongForTurn,
 } from "../commands/script-runner.js";
 import { StagedView } from "../commands/transactions/staged-view.js";
 import type { Args, KeyValueView } from "../commands/types.js";
@@ -197,7 +197,7 @@ export class LuaScripts implements Scripts {
   carryOut(number: number, view: KeyValueView, args: Args): Reply {
     const run = this.#beginTry(number, view);
     try {
-      if (run.isSlow || !this.#hasTimeOn(view)) throw new SlowScript();
+      if (run.isSlow || !this.#hasTimeOn(view)) throw new TooLongForTurn();
       const reply = this.#luaWith(run.asked.name, run.source).run(
         new ScriptTry(run, view, args),
         this.#untilMs,
@@ -205,7 +205,7 @@ export class LuaScripts implements Scripts {
       run.hasEnded = true;
       return reply;
     } catch (error) {
-      run.isSlow ||= error instanceof SlowScript;
+      run.isSlow ||= error instanceof TooLongForTurn;
       return this.#fail(run, view, error);
     }
   }

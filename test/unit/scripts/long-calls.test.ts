@@ -5,7 +5,7 @@ import { ByteWriter } from "../../../src/codec/byte-writer.js";
 import { spanOf } from "../../../src/collections/node.js";
 import { LongList, MapReply, PairsReply, type Reply, Slice } from "../../../src/commands/reply.js";
 import { encodeReply, replyBytesOf } from "../../../src/commands/reply-encoding.js";
-import { SlowScript } from "../../../src/commands/script-runner.js";
+import { TooLongForTurn } from "../../../src/commands/script-runner.js";
 import { latin1ToBytes } from "../../../src/core/bytes.js";
 import { MinikeyError } from "../../../src/core/errors.js";
 import { countUpTo, type Work } from "../../../src/core/work.js";
@@ -186,7 +186,7 @@ test("Lua keeps nothing of a call that is given up at any step, or is too slow t
     const script = new RunningScript(options);
     for (let i = 0; i < steps; i += 1) assert.equal(lua.step(script), undefined);
     lua.giveUp(script);
-    assert.throws(() => lua.run(options, clock.timeMs + steps), SlowScript);
+    assert.throws(() => lua.run(options, clock.timeMs + steps), TooLongForTurn);
     assert.equal(kept(), 0, `after ${steps} steps`);
   }
 });

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Reply } from "../../../src/commands/reply.js";
 import { Slice } from "../../../src/commands/reply.js";
-import { SlowScript } from "../../../src/commands/script-runner.js";
+import { TooLongForTurn } from "../../../src/commands/script-runner.js";
 import { Draft } from "../../../src/commands/transactions/draft.js";
 import { StagedView } from "../../../src/commands/transactions/staged-view.js";
 import { makeArgs } from "../../../src/commands/types.js";
@@ -68,9 +68,9 @@ function inTurns(all: readonly Work<Reply>[]): { replies: unknown[]; turns: numb
 test("a script that takes more than 15 ms is given up, whatever it catches, and is not tried at once again", async () => {
   const { begin, newView } = await open();
   const script = begin("redis.call('SET', 'k', 1) pcall(function() while true do end end)");
-  assert.throws(() => script.run(), SlowScript);
+  assert.throws(() => script.run(), TooLongForTurn);
   const view = newView();
-  assert.throws(() => script.run(view), SlowScript);
+  assert.throws(() => script.run(view), TooLongForTurn);
   assert.equal(view.touchedCount, 0);
 });
 
@@ -79,7 +79,7 @@ test("the scripts of one transaction have these 15 ms together", async () => {
   const scripts = listOf(30, () => begin("return 1"));
   for (const script of scripts) assert.equal(script.run(), 1);
   const view = newView();
-  assert.throws(() => scripts.map((script) => script.run(view)), SlowScript);
+  assert.throws(() => scripts.map((script) => script.run(view)), TooLongForTurn);
 });
 
 test("scripts that take turns have each their own keys, arguments, protocol, random numbers and settings", async () => {

@@ -7,7 +7,7 @@
 import { refusedEventually } from "../../../commands/eventual.js";
 import type { Reply } from "../../../commands/reply.js";
 import { replyBytesOf } from "../../../commands/reply-encoding.js";
-import { type ScriptRun, type Scripts, SlowScript } from "../../../commands/script-runner.js";
+import { type ScriptRun, type Scripts, TooLongForTurn } from "../../../commands/script-runner.js";
 import { command, numberArg } from "../../../commands/spec.js";
 import type { BundledCommand } from "../../../commands/transactions/bundle.js";
 import { StagedView, type StagingTerms } from "../../../commands/transactions/staged-view.js";
@@ -67,7 +67,7 @@ export const shippedCommand = (parts: ShippedCommandParts): CommandSpec =>
       try {
         return new ShipmentTry(parts, view, unpackCargo(args)).run();
       } catch (error) {
-        const isDeclined = error instanceof Decline || error instanceof SlowScript;
+        const isDeclined = error instanceof Decline || error instanceof TooLongForTurn;
         if (isDeclined || error instanceof MinikeyError) return view.giveUp(declined());
         throw error;
       }

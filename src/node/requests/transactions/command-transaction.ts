@@ -4,7 +4,7 @@ import { listsKeys } from "../../../commands/listing/scan.js";
 import { keyIndexes } from "../../../commands/plan.js";
 import type { Reply } from "../../../commands/reply.js";
 import { runInSteps } from "../../../commands/run.js";
-import { SlowScript } from "../../../commands/script-runner.js";
+import { TooLongForTurn } from "../../../commands/script-runner.js";
 import { COMMANDS } from "../../../commands/table.js";
 import { type BundledCommand, possibleKeys } from "../../../commands/transactions/bundle.js";
 import type { StagedView } from "../../../commands/transactions/staged-view.js";
@@ -105,12 +105,12 @@ export class CommandTransaction implements Transaction {
   run(view: KeyValueView): Reply {
     const { spec, args } = this.#asked;
     try {
-      if (this.#needsSlicesOn(view)) throw new SlowScript();
+      if (this.#needsSlicesOn(view)) throw new TooLongForTurn();
       if (this.#log === undefined) return runInTransaction(spec, view, args);
       this.#lastReply = this.#log.recordAttempt(view, () => runInTransaction(spec, view, args));
       return this.#lastReply;
     } catch (error) {
-      this.isLong ||= error instanceof SlowScript;
+      this.isLong ||= error instanceof TooLongForTurn;
       throw error;
     }
   }

@@ -8,7 +8,7 @@
  */
 import { hasPages } from "../../../collections/record.js";
 import type { Reply } from "../../../commands/reply.js";
-import { SlowScript } from "../../../commands/script-runner.js";
+import { TooLongForTurn } from "../../../commands/script-runner.js";
 import { type Draft, NotAtHand } from "../../../commands/transactions/draft.js";
 import {
   StagedView,
@@ -82,7 +82,7 @@ function* missingKeys(
     const running = view.running(steps(view));
     for (let left = STEPS_MAX; left > 0 && running.next().done !== true; left -= 1) yield;
   } catch (error) {
-    if (!(error instanceof NotAtHand || error instanceof NotListed || error instanceof SlowScript))
+    if (!(error instanceof NotAtHand || error instanceof NotListed || error instanceof TooLongForTurn))
       throw error;
   }
   return [...missing];

@@ -2,7 +2,7 @@
 
 import type { Reply } from "../../../commands/reply.js";
 import { valueBytesOf } from "../../../commands/reply-encoding.js";
-import { SlowScript } from "../../../commands/script-runner.js";
+import { TooLongForTurn } from "../../../commands/script-runner.js";
 import { Draft, NotAtHand } from "../../../commands/transactions/draft.js";
 import { KeyListings } from "../../../commands/transactions/key-listings.js";
 import { StagedView, type StagingTerms } from "../../../commands/transactions/staged-view.js";
@@ -28,7 +28,7 @@ import { TransactionSource } from "./transaction-source.js";
 export interface Step {
   readonly transaction: Pick<Transaction, "run" | "findsKeys"> &
     Partial<Pick<Transaction, "stepsOn" | "mayWrite" | "numbered" | "onRepeat">> & {
-      /** In place of `run`, when that has thrown `SlowScript`. */
+      /** In place of `run`, when that has thrown `TooLongForTurn`. */
       readonly slowSteps?: ((view: StagedView) => Work<Reply>) | undefined;
     };
   keys: readonly Key[];
@@ -50,7 +50,7 @@ class NeedsTurns {
 }
 
 /** What keeps a step from running at once. */
-export type Hindrance = NotAtHand | NotListed | NeedsTurns | SlowScript;
+export type Hindrance = NotAtHand | NotListed | NeedsTurns | TooLongForTurn;
 
 export interface StageHost {
   readonly requests: Requests;
@@ -175,7 +175,7 @@ export class TransactionStage {
       step.keys = view.touchedKeys;
       return view;
     } catch (error) {
-      if (error instanceof SlowScript) return noteWanted(step, view, this.#slowly(step) ?? error);
+      if (error instanceof TooLongForTurn) return noteWanted(step, view, this.#slowly(step) ?? error);
       if (!(error instanceof NotAtHand || error instanceof NotListed)) throw error;
       return noteWanted(step, view, error);
     } finally {
@@ -232,7 +232,7 @@ export class TransactionStage {
     const host = { isUrgent: this.isHolding, nextTurn };
     try {
       for (let next: Hindrance | undefined = first; next !== undefined; next = this.try(step)) {
-        if (next instanceof SlowScript) return false;
+        if (next instanceof TooLongForTurn) return false;
         const missing = next instanceof NeedsTurns ? await this.#takeSteps(step, next, host) : next;
         if (missing === undefined) return !this.isSplit;
         const isFetched = await this.inTime(this.#obtain(step, missing, fetches, host));

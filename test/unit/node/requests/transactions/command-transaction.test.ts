@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { transactionWords } from "../../../../../sim/workloads/transfers.js";
-import { SlowScript } from "../../../../../src/commands/script-runner.js";
+import { TooLongForTurn } from "../../../../../src/commands/script-runner.js";
 import { specOf } from "../../../../../src/commands/table.js";
 import { StagedView } from "../../../../../src/commands/transactions/staged-view.js";
 import { makeArgs } from "../../../../../src/commands/types.js";
@@ -24,7 +24,7 @@ function runWithKeys(count: number, ...more: readonly string[][]): unknown {
 }
 
 test("a heavy one asks for slices, unless it names more keys than a long one is sure to take", () => {
-  assert.throws(() => runWithKeys(5_000), SlowScript);
+  assert.throws(() => runWithKeys(5_000), TooLongForTurn);
   assert.equal((runWithKeys(262_145) as unknown[])[0], 0);
 });
 
