@@ -2,14 +2,15 @@
  * `minikey start`: runs one node until SIGTERM or SIGINT, then stops it cleanly; a second signal ends the
  * process at once, which costs nothing that was answered.
  */
+import { inspect } from "node:util";
 import { toAddress } from "../../core/address.js";
 import { loadConfig } from "../../server/config/load-config.js";
 import { type RunningServer, startServer } from "../../server/start.js";
-import { reportFailure } from "../failure.js";
+import { describeFailure, ExitError, reportFailure } from "../failure.js";
 import { onNpmGone } from "../npm-parent.js";
 import { onStopSignals } from "../stop-signals.js";
 import { tuneCollector } from "./collector.js";
-import { endProcess } from "./end-process.js";
+import { endProcess, endProcessNow } from "./end-process.js";
 
 export interface StartFlags {
   readonly stopWithParent?: boolean;
@@ -30,6 +31,8 @@ export async function runStart(flags: StartFlags): Promise<void> {
   });
   for (const warning of warnings) note(warning);
   tuneCollector();
+  // A broken invariant, for one. Left to Node.js, the process would wait for a file system that hangs.
+  process.on("uncaughtException", (error) => exitWith(new ExitError(inspect(error))));
   const lifetime = new Lifetime(flags.stopWithParent === true);
   try {
     const server = await startServer(config, exitWith);
@@ -47,7 +50,7 @@ export async function runStart(flags: StartFlags): Promise<void> {
 /** Prints why, and ends the process whatever is still open. */
 function exitWith(error: unknown): void {
   reportFailure(error);
-  process.exit();
+  endProcessNow(describeFailure(error).exitStatus);
 }
 
 /** Turns signals, and the end of the parent process, into one clean stop. */
@@ -81,7 +84,7 @@ class Lifetime {
     this.#isStopping = true;
     note(why);
     // Nothing is lost by ending while still starting: nothing has been answered since the last stop.
-    if (this.#server === undefined) process.exit(0);
+    if (this.#server === undefined) endProcessNow(0);
     const onHanging = () =>
       note("the node has stopped, but a file system does not answer: ending by SIGTERM");
     this.#server.stop().then(() => endProcess(0, onHanging), exitWith);
