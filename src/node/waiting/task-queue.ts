@@ -7,6 +7,8 @@ import type { Clock } from "../../ports/clock.js";
 
 /** A step is about one client's wait for one key, and takes some microseconds. */
 export const STEPS_A_TURN = 512;
+/** A turn has at most so many steps more than the one before it. */
+const STEPS_GROWTH = 128;
 
 export class TaskQueue {
   readonly #clock: Pick<Clock, "after">;
@@ -15,6 +17,8 @@ export class TaskQueue {
   #stepsLeft = STEPS_A_TURN;
   /** Tasks are being done, or go on in the next turn. */
   #isBusy = false;
+  /** Since the queue was last empty. */
+  #turnsBehind = 0;
 
   constructor(clock: Pick<Clock, "after">) {
     this.#clock = clock;
@@ -41,6 +45,7 @@ export class TaskQueue {
       // After a throw the other tasks are still owed.
       this.#isBusy = this.#tasks.size > 0;
       if (this.#isBusy) this.#clock.after(0, () => this.#onTurn());
+      else this.#turnsBehind = 0;
     }
   }
 
@@ -51,8 +56,10 @@ export class TaskQueue {
   }
 
   #onTurn(): void {
-    // Nothing slows down the nodes that send: a task queue that grows gets longer turns, or it would fill the memory.
-    this.#stepsLeft = Math.max(STEPS_A_TURN, this.#tasks.size);
+    // Nothing slows down the nodes that send: a queue that stays long gets longer turns, or it would fill the memory. They grow
+    // bit by bit, so a single burst is over before they are long.
+    this.#turnsBehind += 1;
+    this.#stepsLeft = Math.max(STEPS_A_TURN, Math.min(this.#tasks.size, this.#turnsBehind * STEPS_GROWTH));
     this.#run();
   }
 }

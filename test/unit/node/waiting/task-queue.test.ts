@@ -52,7 +52,20 @@ test("a task queue to which more comes in each turn than a turn usually does sto
   assert(doneInTurn() >= 990);
 });
 
-test("a job that throws holds up no later one", () => {
+test("a burst of many small tasks is spread over short turns, each time", () => {
+  const { timers, done, add, turn } = start();
+  for (let burst = 0; burst < 3; burst += 1) {
+    for (let i = 0; i < 10_000; i += 1) add("a", 1);
+    while (timers.length > 0) {
+      const before = done.length;
+      turn();
+      assert(done.length - before <= 4 * STEPS_A_TURN, `${done.length - before} steps in a turn`);
+    }
+  }
+  assert.equal(done.length, 30_000);
+});
+
+test("a task that throws holds up no later one", () => {
   const { done, add, turn } = start();
   assert.throws(() => add("a", 2, () => assert.fail("broken")), /broken/);
   add("b", 1);
