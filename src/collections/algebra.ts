@@ -3,11 +3,11 @@
  * them, and scores are put together in the order of the sources. Source: Redis 7.0, `t_zset.c`.
  */
 import { MinikeyError } from "../core/errors.js";
-import { countUpTo, LIGHT_ITEMS_A_STEP, repeat, TREE_ITEMS_A_STEP, type Work } from "../core/work.js";
+import { countSized, LIGHT_ITEMS_A_STEP, repeatSized, TREE_ITEMS_A_STEP, type Work } from "../core/work.js";
 import { checkGatheredBytes } from "./byte-strings.js";
 import { MemberTable } from "./member-table.js";
 import { Members } from "./members.js";
-import { countOf, type Span } from "./node.js";
+import { bytesIn, countOf, type Span } from "./node.js";
 import { readScore, SCORE_BYTES, SortedSet } from "./sorted-set.js";
 import type { Tree } from "./tree.js";
 
@@ -51,11 +51,12 @@ export class Source {
   each(visit: (member: Span, score: number) => boolean, membersAStep?: number): Work {
     const walk = this.#tree?.walk(0);
     const headBytes = this.#set instanceof SortedSet ? SCORE_BYTES : 0;
-    return repeat(() => {
+    return repeatSized(() => {
       if (walk?.advance() !== true) return false;
       const { bytes, keyStart, keyEnd } = walk;
       const score = headBytes === 0 ? 1 : readScore(bytes, keyStart);
-      return visit({ bytes, start: keyStart + headBytes, end: keyEnd }, orZero(this.#factor * score));
+      const member = { bytes, start: keyStart + headBytes, end: keyEnd };
+      return visit(member, orZero(this.#factor * score)) && keyEnd - keyStart;
     }, membersAStep);
   }
 
@@ -180,10 +181,13 @@ class Remainder {
 
   #eachStaying(visit: (number: number) => void, membersAStep: number): Work {
     const numbers = this.#numbers;
-    const visitAt = (i: number): void => {
-      if (this.#isGone[numbers[i]] === 0) visit(numbers[i]);
+    const { names } = this.#table.members;
+    const visitAt = (i: number): number => {
+      if (this.#isGone[numbers[i]] !== 0) return 0;
+      visit(numbers[i]);
+      return bytesIn(names.at(numbers[i]));
     };
-    return countUpTo(numbers.length, visitAt, membersAStep);
+    return countSized(numbers.length, visitAt, membersAStep);
   }
 
   *members(): Work<Members> {

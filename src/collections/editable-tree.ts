@@ -10,7 +10,7 @@
  */
 
 import { allocUnsafeBytes, copyInto, EMPTY_BYTES } from "../core/bytes.js";
-import { atOnce, repeat, visitAll, type Work } from "../core/work.js";
+import { atOnce, repeatSized, visitAll, type Work } from "../core/work.js";
 import { childAt, childBefore } from "./children.js";
 import { type Allocate, EditNode } from "./edit-node.js";
 import { hashedKey, sortingItems, sortLeaf } from "./hashed-keys.js";
@@ -246,7 +246,7 @@ export class EditableTree extends Tree {
     let leaf = new EditNode(0, EMPTY_BYTES, 0, 0);
     let separator: Span | undefined;
     let last = NO_SPAN;
-    yield* repeat(() => {
+    yield* repeatSized(() => {
       const next = inOrder.next();
       if (next.done === true) return false;
       const { bytes, start, end } = next.value;
@@ -259,7 +259,7 @@ export class EditableTree extends Tree {
       leaf.splice(at, at, end - start);
       copyInto(leaf.bytes, at, bytes, start, end);
       last = next.value;
-      return true;
+      return end - start;
     });
     if (leaf.end > LEVEL_BYTES) this.#appendLeaf(leaf, separator);
     this.onChange();

@@ -7,7 +7,7 @@
 import { allocOwnBytes, allocUnsafeBytes, type Bytes, copyInto } from "../core/bytes.js";
 import { float64s, uint32s } from "../core/columns.js";
 import { sortedPlaces } from "../core/merge-sort.js";
-import { atOnce, countUpTo, repeat, type Work } from "../core/work.js";
+import { atOnce, countSized, repeat, type Work } from "../core/work.js";
 import type { EditNode } from "./edit-node.js";
 import { behindItem, Cursor, compareSpans, LEVEL_BYTES, type Shape, type Span } from "./node.js";
 
@@ -97,10 +97,11 @@ export function* sortingItems({ bytes, start, end }: Span, shape: Shape): Work<I
   const hashes = float64s(count);
   const [item, other] = [new Cursor(), new Cursor()];
   starts[0] = start;
-  yield* countUpTo(count, (i) => {
+  yield* countSized(count, (i) => {
     item.readItem(bytes, starts[i], shape);
     starts[i + 1] = item.next;
     hashes[i] = hashOf(bytes, item.keyStart, item.keyEnd);
+    return item.keyEnd - item.keyStart;
   });
   const places = yield* sortedPlaces(hashes, (a, b) => {
     item.readItem(bytes, starts[a], shape);

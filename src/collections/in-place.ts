@@ -10,6 +10,7 @@ import { areJoined, JOINED_BYTES_MAX, PAGE_BYTES_MAX } from "./editable-tree.js"
 import { hasItem, type ItemPath, type Step } from "./item-path.js";
 import {
   behindChild,
+  bytesIn,
   countAt,
   itemBytes,
   LEVEL_BYTES,
@@ -41,27 +42,25 @@ export interface OpenCollection extends PageReader {
   finish(): void;
 }
 
-const sizeOf = ({ start, end }: NodeBytes): number => end - start;
-
 // --- Whether it can be done ---
 
 /** Whether the item can be put at the end of the path, in the place of what is there. */
 export function canPut({ shape, steps, leaf, from, to }: ItemPath, key: Span, value: Span): boolean {
-  const leafBytes = sizeOf(leaf) + Math.max(0, itemBytes(shape, key, value) - (to - from));
+  const leafBytes = bytesIn(leaf) + Math.max(0, itemBytes(shape, key, value) - (to - from));
   return leafBytes <= PAGE_BYTES_MAX && steps.every(isUsual);
 }
 
-const isUsual = ({ node }: Step): boolean => sizeOf(node) <= PAGE_BYTES_MAX;
+const isUsual = ({ node }: Step): boolean => bytesIn(node) <= PAGE_BYTES_MAX;
 
 /** Whether the item can go, and leave all pages and levels there. */
 export function canRemove(collection: OpenCollection, path: ItemPath): boolean {
   const { steps, leaf, from, to } = path;
-  let childBytes = sizeOf(leaf) - (to - from);
-  if (childBytes === LEVEL_BYTES || sizeOf(leaf) > PAGE_BYTES_MAX) return false;
+  let childBytes = bytesIn(leaf) - (to - from);
+  if (childBytes === LEVEL_BYTES || bytesIn(leaf) > PAGE_BYTES_MAX) return false;
   for (let i = steps.length - 1; i >= 0; i -= 1) {
     if (childBytes <= JOINED_BYTES_MAX && joinsNeighbour(collection, path, steps[i], childBytes))
       return false;
-    childBytes = sizeOf(steps[i].node);
+    childBytes = bytesIn(steps[i].node);
   }
   return steps.length === 0 || hasSeveralChildren(steps[0].node);
 }

@@ -3,10 +3,10 @@
  * numbered in the order in which they came.
  */
 import { assert } from "../core/assert.js";
-import { countUpTo, type Work } from "../core/work.js";
+import { countSized, type Work } from "../core/work.js";
 import { hashOf } from "./hashed-keys.js";
 import { Members } from "./members.js";
-import type { Span } from "./node.js";
+import { bytesIn, type Span } from "./node.js";
 
 /** A search that goes further has met members that were chosen for their hashes: the rest is found by name. */
 const PROBES_MAX = 64;
@@ -29,7 +29,11 @@ export class MemberTable {
     if (4 * (length + count) < this.#places.length) return;
     this.#places = new Int32Array(4 * 2 ** Math.ceil(Math.log2(length + count + 1)));
     this.#byName.clear();
-    yield* countUpTo(length, (i) => this.#search(names.at(i), i));
+    yield* countSized(length, (i) => {
+      const member = names.at(i);
+      this.#search(member, i);
+      return bytesIn(member);
+    });
   }
 
   /** The member's number; −1 when it is not there. */

@@ -1,9 +1,9 @@
 /** Members with their scores in memory, as a command gathers them: a range of a sorted set, a union, an intersection. */
 import { float64s } from "../core/columns.js";
 import { sortedPlaces } from "../core/merge-sort.js";
-import { countUpTo, type Work } from "../core/work.js";
+import { countSized, type Work } from "../core/work.js";
 import { ByteStrings } from "./byte-strings.js";
-import type { Span } from "./node.js";
+import { bytesIn, type Span } from "./node.js";
 
 export class Members {
   readonly names: ByteStrings;
@@ -41,7 +41,12 @@ export class Members {
   }
 
   each(visit: (member: Span, score: number) => void, membersAStep: number): Work {
-    return countUpTo(this.length, (i) => visit(this.names.at(i), this.#scores[i]), membersAStep);
+    const visitAt = (i: number): number => {
+      const member = this.names.at(i);
+      visit(member, this.#scores[i]);
+      return bytesIn(member);
+    };
+    return countSized(this.length, visitAt, membersAStep);
   }
 
   /** The same in the order of a sorted set. */
@@ -49,7 +54,11 @@ export class Members {
     const { names, length } = this;
     const places = yield* sortedPlaces(this.#scores.subarray(0, length), (a, b) => names.compare(a, b));
     const sorted = new Members(length);
-    yield* countUpTo(length, (i) => sorted.add(names.at(places[i]), this.#scores[places[i]]));
+    yield* countSized(length, (i) => {
+      const member = names.at(places[i]);
+      sorted.add(member, this.#scores[places[i]]);
+      return bytesIn(member);
+    });
     return sorted;
   }
 }

@@ -143,6 +143,8 @@ export interface Span {
 
 export const spanOf = (bytes: Bytes): Span => ({ bytes, start: 0, end: bytes.length });
 
+export const bytesIn = ({ start, end }: Span): number => end - start;
+
 /** For what an engine gives, which lasts until the turn ends. */
 export const copyOfSpan = ({ bytes, start, end }: Span): Span => spanOf(pooledCopy(bytes, start, end));
 

@@ -14,7 +14,7 @@
 
 import { allocUnsafeBytes, copyInto, EMPTY_BYTES } from "../core/bytes.js";
 import type { CollectionType } from "../core/value-types.js";
-import { atOnce, countUpTo, type Work } from "../core/work.js";
+import { atOnce, countSized, type Work } from "../core/work.js";
 import { EditNode } from "./edit-node.js";
 import { EditableTree, EMPTY_ROOT, PAGE_BYTES_MAX, type Pages } from "./editable-tree.js";
 import {
@@ -117,11 +117,12 @@ export const itemsOfWhole = ({ bytes, start, end }: NodeBytes): Span => ({
 /** So many items that are keys alone: a set's members, or a sorted set's with their scores. */
 export function* itemsOfKeys(count: number, keyAt: (i: number) => Span): Work<Span> {
   const leaf = new EditNode(0, EMPTY_BYTES, 0, 0);
-  yield* countUpTo(count, (i) => {
+  yield* countSized(count, (i) => {
     const key = keyAt(i);
     const at = leaf.end;
     leaf.splice(at, at, itemBytes(SHAPES.set, key, NO_VALUE));
     writeItem(leaf.bytes, at, SHAPES.set, key, NO_VALUE);
+    return leaf.end - at;
   });
   return itemsOfWhole(leaf);
 }

@@ -1,6 +1,6 @@
 /** Commands whose work goes by the data, as a union's does: at once where there is little, else in steps (docs/adr/0041). */
 import { countOf } from "../collections/node.js";
-import { rootsOf, SHAPES } from "../collections/record.js";
+import { itemTree, rootsOf, SHAPES } from "../collections/record.js";
 import type { Key } from "../core/bytes.js";
 import { isCollection } from "../core/value-types.js";
 import { atOnce, TREE_ITEMS_A_STEP } from "../core/work.js";
@@ -59,9 +59,22 @@ export const stepwise = (
   weigh,
 });
 
-/** Of a command that takes up to so many items out of the collection at its first key. A few need no look at it. */
-export const weightOfTaking = (view: WeighedView | undefined, args: Args, count: number): number =>
-  ITEM_WEIGHT.edited * (count <= TREE_ITEMS_A_STEP ? count : Math.min(count, itemCountAt(view, args.key(1))));
+/** What their lengths add to the weight of so many items of the collection at that key, if all are like those of its first leaf. */
+export function weightOfLengths(view: WeighedView | undefined, key: Key, count: number): number {
+  const entry = count === 0 ? undefined : view?.get(key);
+  if (entry === undefined || !isCollection(entry.type) || view?.collections === undefined) return 0;
+  const tree = itemTree(entry.type, entry, view.collections.pagesOf(key));
+  const { leaf } = tree.leafAt(0);
+  const itemBytes = (leaf.end - leaf.start) / Math.max(1, countOf(leaf, tree.shape));
+  return count * Math.floor(itemBytes / NAME_BYTES_A_WEIGHT);
+}
+
+/** Of a command that takes up to so many items out of the collection at that key. A few need no look at it. */
+export function weightOfTaking(view: WeighedView | undefined, key: Key, count: number): number {
+  if (count <= TREE_ITEMS_A_STEP) return ITEM_WEIGHT.edited * count;
+  const taken = Math.min(count, itemCountAt(view, key));
+  return ITEM_WEIGHT.edited * taken + weightOfLengths(view, key, taken);
+}
 
 /** What the steps of an edit end with. */
 export function saving(edit: CollectionEdit, reply: Reply): Finish {

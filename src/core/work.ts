@@ -8,6 +8,9 @@ export const LIGHT_ITEMS_A_STEP = 1_024;
 /** Of items that are searched for in a tree, or changed there. */
 export const TREE_ITEMS_A_STEP = 64;
 
+/** Of such items together: long ones fill a step sooner. */
+const BYTES_A_STEP = 128 * 1024;
+
 /** `onStep`: may end it by throwing. */
 export function atOnce<Result>(work: Work<Result>, onStep?: () => void): Result {
   for (;;) {
@@ -53,6 +56,26 @@ export function countUpTo(count: number, visit: (i: number) => void, timesAStep?
     next += 1;
     return true;
   }, timesAStep);
+}
+
+/** As `repeat`, for items of any length. `advance` returns the bytes of its item, and false behind the last. */
+export function* repeatSized(advance: () => number | false, timesAStep = LIGHT_ITEMS_A_STEP): Work {
+  while (advanceSized(advance, timesAStep)) yield;
+}
+
+function advanceSized(advance: () => number | false, times: number): boolean {
+  for (let i = 0, sizeBytes = 0; i < times && sizeBytes < BYTES_A_STEP; i += 1) {
+    const itemBytes = advance();
+    if (itemBytes === false) return false;
+    sizeBytes += itemBytes;
+  }
+  return true;
+}
+
+/** As `countUpTo`. `visit` returns the bytes of its item. */
+export function countSized(count: number, visit: (i: number) => number, timesAStep?: number): Work {
+  let next = 0;
+  return repeatSized(() => next < count && visit(next++), timesAStep);
 }
 
 /** Visits the items until `visit` returns false. */

@@ -5,24 +5,31 @@ import { buildingRecord, itemsOfKeys } from "../../collections/record.js";
 import { orderKey } from "../../collections/sorted-set.js";
 import type { Key } from "../../core/bytes.js";
 import { listOf } from "../../core/lists.js";
-import { itemCountAt } from "../stepwise.js";
+import { itemCountAt, weightOfLengths } from "../stepwise.js";
 import type { Args, LastingView, Steps, WeighedView } from "../types.js";
 import { collectionsOf, replaceCollection } from "./open.js";
 import type { KeyArgs } from "./repeated-keys.js";
 
 export type Operation = "union" | "intersection" | "difference";
 
-/** How many members it goes through. An intersection searches the members of its smallest source, and a difference those of its first. */
-export function combinedCount(
+/**
+ * Of the members that it goes through, of which a short one weighs `itemWeight`. An intersection searches those of its smallest
+ * source, and a difference those of its first.
+ */
+export function combinedWeight(
   view: WeighedView | undefined,
   args: Args,
   { first, count }: KeyArgs,
   operation: Operation,
+  itemWeight: number,
 ): number {
   const sizes = listOf(count, (i) => itemCountAt(view, args.key(first + i)));
-  if (operation === "union") return sizes.reduce((sum, size) => sum + size, 0);
-  const searched = operation === "difference" ? sizes[0] : sizes.reduce((a, b) => Math.min(a, b));
-  return count * searched;
+  const weightAt = (i: number): number =>
+    itemWeight * sizes[i] + weightOfLengths(view, args.key(first + i), sizes[i]);
+  if (operation === "union") return sizes.reduce((sum, _, i) => sum + weightAt(i), 0);
+  return (
+    count * weightAt(operation === "difference" ? 0 : sizes.indexOf(sizes.reduce((a, b) => Math.min(a, b))))
+  );
 }
 
 /** In the place of whatever the key holds; the reply is how many they are. Those of a sorted set are in its order. */

@@ -2,7 +2,7 @@
  * `SRANDMEMBER`, `HRANDFIELD` and `ZRANDMEMBER`: `… key [count [WITHVALUES | WITHSCORES]]`. An item is read once, however often it
  * is drawn: each reading may copy its page.
  */
-import type { Span } from "../../collections/node.js";
+import { bytesIn, type Span } from "../../collections/node.js";
 import { readScore, SCORE_BYTES } from "../../collections/sorted-set.js";
 import type { Tree } from "../../collections/tree.js";
 import { uint32s } from "../../core/columns.js";
@@ -44,7 +44,7 @@ function checkDraw(type: Drawable, args: Args): void {
 const weighDraw: Weigh = (view, seededArgs) => {
   const { rest: args } = seedOf(seededArgs);
   const count = countOf(args);
-  return count < 0 ? ITEM_WEIGHT.edited * -count : weightOfTaking(view, args, count);
+  return count < 0 ? ITEM_WEIGHT.edited * -count : weightOfTaking(view, args.key(1), count);
 };
 
 interface Draws {
@@ -83,8 +83,6 @@ function indexIn(positions: readonly number[], position: number): number {
   return low;
 }
 
-const bytesOf = ({ start, end }: Span): number => end - start;
-
 /** Throws `VALUE_TOO_LARGE`. */
 function* repliesOf(type: Drawable, tree: Tree, draws: Draws, hasPairs: boolean): Work<LongList> {
   const { positions, count, indexAt } = draws;
@@ -98,7 +96,7 @@ function* repliesOf(type: Drawable, tree: Tree, draws: Draws, hasPairs: boolean)
     return { bytes, start: start + headBytes, end };
   };
   let sizeBytes = 0;
-  yield* countUpTo(count, (i) => (sizeBytes += bytesOf(nameOf(i)) + (withValues ? bytesOf(valueOf(i)) : 0)));
+  yield* countUpTo(count, (i) => (sizeBytes += bytesIn(nameOf(i)) + (withValues ? bytesIn(valueOf(i)) : 0)));
   checkReplyBytes(count, sizeBytes);
   if (!hasPairs) return new LongList(count, sizeBytes, (i) => spanReply(nameOf(i)));
   const secondOf = (i: number): Reply => {

@@ -13,7 +13,11 @@ import { spanReply } from "./open.js";
 /** More are sent in parts. */
 export const SHORT_ITEMS_MAX = 8_192;
 
-export const shortOrLong = (list: LongList): Reply => (list.length > SHORT_ITEMS_MAX ? list : list.whole());
+/** So are fewer that have more bytes: a long list is kept without a copy. */
+const SHORT_BYTES_MAX = 1024 * 1024;
+
+export const shortOrLong = (list: LongList): Reply =>
+  list.length > SHORT_ITEMS_MAX || list.valueBytes > SHORT_BYTES_MAX ? list : list.whole();
 
 const stringsList = (strings: ByteStrings, form: ListForm = "list"): LongList =>
   new LongList(strings.length, strings.sizeBytes, (i) => spanReply(strings.at(i)), form);

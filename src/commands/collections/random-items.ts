@@ -3,7 +3,7 @@ import { ByteStrings } from "../../collections/byte-strings.js";
 import type { Tree } from "../../collections/tree.js";
 import { assert } from "../../core/assert.js";
 import { listOf } from "../../core/lists.js";
-import { countUpTo, TREE_ITEMS_A_STEP, type Work } from "../../core/work.js";
+import { countSized, TREE_ITEMS_A_STEP, type Work } from "../../core/work.js";
 import { nextRandom } from "../listing/random-key.js";
 import { checkItemCount, checkReplyBytes } from "./reply-size.js";
 
@@ -88,13 +88,14 @@ export function* itemsAt(tree: Tree, positions: readonly number[], shown: Shown 
   const { withValues = false, headBytes = 0 } = shown;
   const items = new ByteStrings(withValues ? 2 * positions.length : positions.length);
   let walk = tree.walk(positions[0]);
-  const take = (i: number): void => {
+  const take = (i: number): number => {
     if (positions[i] - walk.position > NEAR) walk = tree.walk(positions[i]);
     while (walk.position < positions[i]) assert(walk.advance(), "there is an item at %", positions[i]);
     items.push(walk.bytes, walk.keyStart, walk.keyEnd);
     if (withValues) items.push(walk.bytes, walk.valueStart, walk.valueEnd);
     checkReplyBytes(i + 1, items.sizeBytes - (i + 1) * headBytes);
+    return walk.valueEnd - walk.keyStart;
   };
-  yield* countUpTo(positions.length, take, TREE_ITEMS_A_STEP);
+  yield* countSized(positions.length, take, TREE_ITEMS_A_STEP);
   return items;
 }

@@ -14,7 +14,7 @@ import { type Reply, SetReply, Slice } from "../reply.js";
 import { ALL_KEYS, seedOf, TWO_KEYS } from "../spec.js";
 import { ITEM_WEIGHT, saving, stepwise, weightOfTaking } from "../stepwise.js";
 import type { Args, CommandSpec, KeyValueView, LastingView, Steps, Weigh, WeighedView } from "../types.js";
-import { combinedCount, type Operation, storeMembers } from "./combining.js";
+import { combinedWeight, type Operation, storeMembers } from "./combining.js";
 import { type CollectionFields, collectionCommand, randomCommand } from "./command.js";
 import { countArg, countedKeys, isOption, keyCountArg } from "./count-args.js";
 import { drawing } from "./draws.js";
@@ -89,7 +89,7 @@ function checkPop(args: Args): void {
 
 const weighPop: Weigh = (view, seededArgs) => {
   const { rest: args } = seedOf(seededArgs);
-  return weightOfTaking(view, args, args.count === 3 ? countArg(args, 2) : 1);
+  return weightOfTaking(view, args.key(1), args.count === 3 ? countArg(args, 2) : 1);
 };
 
 function* pop(view: LastingView, seededArgs: Args): Steps {
@@ -130,7 +130,7 @@ function combining(
   const [first, itemWeight] = result === "shown" ? [1, ITEM_WEIGHT.matched] : [2, ITEM_WEIGHT.combined];
   const keysOf = (args: Args): KeyArgs => ({ first, count: args.count - first });
   return stepwise(
-    (view, args) => itemWeight * combinedCount(view, args, keysOf(args), operation),
+    (view, args) => combinedWeight(view, args, keysOf(args), operation, itemWeight),
     function* (view, args) {
       const members = yield* COMBINING[operation](sourcesAt(view, args, keysOf(args), operation));
       if (result === "shown") return () => stringsReply(members.names, "set");
@@ -155,7 +155,7 @@ function parseCardinality(args: Args): { readonly keys: KeyArgs; readonly limit:
 
 const CARDINALITY = stepwise(
   (view, args) =>
-    ITEM_WEIGHT.matched * combinedCount(view, args, parseCardinality(args).keys, "intersection"),
+    combinedWeight(view, args, parseCardinality(args).keys, "intersection", ITEM_WEIGHT.matched),
   function* (view, args) {
     const { keys, limit } = parseCardinality(args);
     const count = yield* countShared(sourcesAt(view, args, keys, "intersection"), limit);

@@ -19,7 +19,7 @@ import { parseDouble } from "../../numbers/double-text.js";
 import { isWord, numberArg } from "../../spec.js";
 import { ITEM_WEIGHT, stepwise } from "../../stepwise.js";
 import type { Args, CommandSpec, LastingView, Steps, Weigh } from "../../types.js";
-import { combinedCount, type Operation, storeMembers } from "../combining.js";
+import { combinedWeight, type Operation, storeMembers } from "../combining.js";
 import { type CollectionFields, collectionCommand } from "../command.js";
 import { countArg, countedKeys, isOption } from "../count-args.js";
 import { membersReply } from "../item-replies.js";
@@ -102,7 +102,7 @@ const weighing =
   (check: (args: Args) => void, at: number, operation: Operation, itemWeight = ITEM_WEIGHT.combined): Weigh =>
   (view, args) => {
     check(args);
-    return itemWeight * combinedCount(view, args, keysAt(args, at), operation);
+    return combinedWeight(view, args, keysAt(args, at), operation, itemWeight);
   };
 
 /** Of the sets that `numkeys`, at argument `at`, counts; in the order of a sorted set. */

@@ -9,7 +9,7 @@ import type { Walk } from "../../../collections/tree.js";
 import { assert } from "../../../core/assert.js";
 import { concatBytes, latin1ToBytes } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";
-import { atOnce, repeat, type Work } from "../../../core/work.js";
+import { atOnce, repeatSized, type Work } from "../../../core/work.js";
 import { parseScoreBound } from "../../numbers/double-text.js";
 import { DoubleReply, inForm, type Reply, Slice } from "../../reply.js";
 import { numberArg } from "../../spec.js";
@@ -173,11 +173,12 @@ class RangeWalk {
     return scoreOf(this.#walk);
   }
 
-  /** False behind the last. */
-  addNextTo(members: Members): boolean {
+  /** Returns its bytes; false behind the last. */
+  addNextTo(members: Members): number | false {
     const member = this.nextMember();
-    if (member !== undefined) members.add(member, this.score);
-    return member !== undefined;
+    if (member === undefined) return false;
+    members.add(member, this.score);
+    return member.end - member.start;
   }
 }
 
@@ -185,7 +186,7 @@ class RangeWalk {
 export function* membersIn(set: SortedSet, range: Positions, isReversed = false): Work<Members> {
   const members = new Members(countIn(range));
   const walk = new RangeWalk(set, range, isReversed);
-  yield* repeat(() => walk.addNextTo(members));
+  yield* repeatSized(() => walk.addNextTo(members));
   return members;
 }
 
@@ -219,7 +220,7 @@ export function rangeReplyInSteps(
     const members = new Members(PART_ITEMS_MAX);
     const rest = limited(range, done, -1, isReversed);
     const walk = new RangeWalk(set, rest, isReversed);
-    while (!isPartFull(members.length, members.names.sizeBytes) && walk.addNextTo(members));
+    while (!isPartFull(members.length, members.names.sizeBytes) && walk.addNextTo(members) !== false);
     done += members.length;
     return membersList(members, withScores);
   });

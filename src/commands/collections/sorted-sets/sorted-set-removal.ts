@@ -5,7 +5,7 @@ import { atOnce, TREE_ITEMS_A_STEP, type Work } from "../../../core/work.js";
 import { syntaxError } from "../../errors.js";
 import { NO_LIST, type Reply } from "../../reply.js";
 import { isWord, keyReply } from "../../spec.js";
-import { ITEM_WEIGHT, itemCountAt, saving, stepwise, weightOfTaking } from "../../stepwise.js";
+import { ITEM_WEIGHT, saving, stepwise, weightOfLengths, weightOfTaking } from "../../stepwise.js";
 import type { Args, CommandSpec, KeyValueView, LastingView, Steps, Weigh, WeighedView } from "../../types.js";
 import { countArg, isOption, keyCountArg } from "../count-args.js";
 import { membersReply, pairReply, pairsReply } from "../item-replies.js";
@@ -27,9 +27,10 @@ export function removal(kind: RangeKind): Fields {
     if (view === undefined) return Number.POSITIVE_INFINITY;
     const set = readSortedSet(view, args.key(1));
     if (set === undefined) return 0;
-    return set.size <= SEARCHED_FROM
+    const lengthWeight = weightOfLengths(view, args.key(1), 1);
+    return set.size <= SEARCHED_FROM && lengthWeight === 0
       ? ITEM_WEIGHT.passed * set.size
-      : ITEM_WEIGHT.edited * countIn(rangeOf(args)(set));
+      : (ITEM_WEIGHT.edited + lengthWeight) * countIn(rangeOf(args)(set));
   };
   function* remove(view: LastingView, args: Args): Steps {
     const edit = new SortedSetEdit(view, args.key(1));
@@ -71,7 +72,7 @@ export function popCommand(isHighest: boolean): Fields {
       if (args.count > 3) throw syntaxError();
       countOf(args);
     },
-    ...stepwise((view, args) => weightOfTaking(view, args, countOf(args)), pop),
+    ...stepwise((view, args) => weightOfTaking(view, args.key(1), countOf(args)), pop),
   };
 }
 
@@ -120,7 +121,7 @@ export function multiPop(countAt: number): Omit<Fields, "check"> {
     const { count } = parseMultiPop(args, countAt);
     if (view === undefined || count <= TREE_ITEMS_A_STEP) return ITEM_WEIGHT.edited * count;
     const key = keyOf(view, args);
-    return key === undefined ? 0 : ITEM_WEIGHT.edited * Math.min(count, itemCountAt(view, key));
+    return key === undefined ? 0 : weightOfTaking(view, key, count);
   };
   function* pop(view: LastingView, args: Args): Steps {
     const { count, isHighest } = parseMultiPop(args, countAt);

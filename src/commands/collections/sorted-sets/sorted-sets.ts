@@ -7,7 +7,7 @@ import { MinikeyError } from "../../../core/errors.js";
 import { syntaxError, wrongArity } from "../../errors.js";
 import { DoubleReply, NO_LIST, type Reply } from "../../reply.js";
 import { isWord, numberArg, TWO_KEYS } from "../../spec.js";
-import { ITEM_WEIGHT, stepwise } from "../../stepwise.js";
+import { ITEM_WEIGHT, stepwise, weightOfLengths } from "../../stepwise.js";
 import type { Args, CommandSpec, KeyValueView, LastingView, Steps, Weigh, WeighedView } from "../../types.js";
 import { storeMembers } from "../combining.js";
 import { type CollectionFields, collectionCommand, randomCommand } from "../command.js";
@@ -177,7 +177,8 @@ const parseStoredRange = (args: Args): RangeOptions => parseRange(args, 3, { may
 const weighStoredRange: Weigh = (view, args) => {
   if (view === undefined) return Number.POSITIVE_INFINITY;
   const set = readSortedSet(view, args.key(2));
-  return set === undefined ? 0 : ITEM_WEIGHT.combined * countIn(select(set, parseStoredRange(args)));
+  const count = set === undefined ? 0 : countIn(select(set, parseStoredRange(args)));
+  return ITEM_WEIGHT.combined * count + weightOfLengths(view, args.key(2), count);
 };
 
 /** `ZRANGESTORE destination source min max …` */

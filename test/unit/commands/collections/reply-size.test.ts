@@ -2,9 +2,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Tree, Walk } from "../../../../src/collections/tree.js";
-import { ProtocolReply, type Reply } from "../../../../src/commands/reply.js";
+import { LongList, ProtocolReply, type Reply } from "../../../../src/commands/reply.js";
+import { makeArgs } from "../../../../src/commands/types.js";
 import { keyspaceId } from "../../../../src/core/ids.js";
-import { execute } from "../../../../src/server/execute.js";
+import { execute, executeArgs } from "../../../../src/server/execute.js";
 import { plain } from "../../../support/commands.js";
 import { HandClock } from "../../../support/hand-clock.js";
 import { MemoryDatabase } from "../../../support/memory-database.js";
@@ -170,3 +171,15 @@ for (const text of ["SUNION s t", "SUNIONSTORE s s t", "ZUNION 2 z s", "ZUNIONST
     await assert.rejects(run(text), { code: "VALUE_TOO_LARGE", message: /at most 16000000 members/ });
   });
 }
+
+test("few members of more than a mebibyte are popped as a long list, which is kept without a copy", async () => {
+  const database = new MemoryDatabase({ clock: new HandClock() });
+  const members = Array.from({ length: 6 }, (_, i) => String(i).padEnd(300_000));
+  await execute(database, CONTEXT, ["ZADD", "k", ...members.flatMap((member) => ["1", member])]);
+  const pop = (count: string) =>
+    executeArgs(database, CONTEXT, makeArgs(["ZPOPMIN", "k", count]), undefined, { keepsLongLists: true });
+  assert.deepEqual(
+    [(await pop("2")) instanceof LongList, (await pop("4")) instanceof LongList],
+    [false, true],
+  );
+});

@@ -182,6 +182,30 @@ test("so is one of few members or fields that are long, and none of long values"
   assert.deepEqual(apply(["RPUSH", "l", ...names]), [20, false]);
 });
 
+test("so is one that goes through a few hundred members which it does not name, when they are long", async () => {
+  const apply = await allWays();
+  for (const [sizeBytes, isHeavy] of [
+    [20, false],
+    [5_000, true],
+  ] as const) {
+    const names = items((i) => `${i}`.padStart(sizeBytes, "x"), 200);
+    apply(["DEL", "z", "s"]);
+    apply(["ZADD", "z", ...names.flatMap((name) => ["0", name])]);
+    apply(["SADD", "s", ...names]);
+    for (const line of [
+      "SUNIONSTORE to s",
+      "SINTERSTORE to s s",
+      "ZDIFFSTORE to 1 z",
+      "ZRANGESTORE to z 0 -1",
+      "ZMPOP 1 to MIN COUNT 150",
+      "ZPOPMAX z 80",
+      "ZREMRANGEBYRANK z 0 119",
+    ]) {
+      assert.equal(apply(line.split(" "))[1], isHeavy, line);
+    }
+  }
+});
+
 test("so is each that has much to do by the data, and a new collection's pages are stored ahead", async () => {
   let storedAtOnce = 0;
   const apply = await allWays((used) => ({ storedAtOnce } = used));
