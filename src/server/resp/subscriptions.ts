@@ -294,7 +294,7 @@ export class Subscriptions implements Subscriber {
     if (serial > this.#heldSerial) return false;
     const bytes = this.#host.pushes.message(message, pattern, client.session.protocol);
     const untakenBytes = client.outputBytes + this.#heldBytes;
-    if (untakenBytes > 0 && this.#isTooMuch(untakenBytes + bytes.length)) {
+    if (this.#isTooSlow(untakenBytes, bytes.length)) {
       this.#host.logger.warn("disconnected a subscriber that does not take its messages", {
         client: client.session.remoteAddress,
         untakenBytes,
@@ -326,11 +326,11 @@ export class Subscriptions implements Subscriber {
     }
   }
 
-  #isTooMuch(untakenBytes: number): boolean {
-    if (untakenBytes <= UNTAKEN_BYTES_LONG_MAX) {
-      this.#slowSinceMs = undefined;
-      return false;
-    }
+  /** `earlierBytes`: what it has yet to take. At or below the lower limit it has caught up, and its minute begins anew. */
+  #isTooSlow(earlierBytes: number, messageBytes: number): boolean {
+    const untakenBytes = earlierBytes + messageBytes;
+    if (earlierBytes <= UNTAKEN_BYTES_LONG_MAX) this.#slowSinceMs = undefined;
+    if (earlierBytes === 0 || untakenBytes <= UNTAKEN_BYTES_LONG_MAX) return false;
     const nowMs = this.#host.clock.monotonicMs();
     this.#slowSinceMs ??= nowMs;
     return untakenBytes > UNTAKEN_BYTES_MAX || nowMs - this.#slowSinceMs >= UNTAKEN_SECONDS_MAX * 1000;

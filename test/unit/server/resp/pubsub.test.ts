@@ -334,6 +334,23 @@ describe("a subscriber", () => {
     assert.equal(await publish(), ":0\r\n");
   });
 
+  it("that has caught up is not slow, whatever it was a minute ago", async () => {
+    const running = await start();
+    const confirms = delayAnnouncements(running);
+    const [publisher, subscriber] = [await client(running), await client(running)];
+    const body = "x".repeat(5 * 1024 * 1024);
+    // Both messages of a channel wait for its confirmation, however much the socket would take.
+    for (const [i, channel] of ["a", "b"].entries()) {
+      subscriber.send(pipeline(`SUBSCRIBE ${channel}`));
+      await waitFor("it is asked for", () => confirms.length > i);
+      assert.equal(await text(publisher.call("PUBLISH", channel, body)), ":1\r\n");
+      assert.equal(await text(publisher.call("PUBLISH", channel, body)), ":1\r\n");
+      confirms[i]();
+      for (let left = 3; left > 0; left -= 1) await subscriber.reply();
+      running.clock.advance(60_000);
+    }
+  });
+
   it("is not idle, whatever CONFIG SET timeout says", async () => {
     const running = await start();
     const subscriber = await client(running, "SUBSCRIBE", "c");
