@@ -84,6 +84,8 @@ export class BlockedCommand implements Blocked {
   #last: { readonly reply: Reply | undefined } | undefined;
   /** Its nil says that there was nothing, which a refused attempt does not tell. */
   #isTimeOver = false;
+  /** Its time has ended during an attempt at one of its keys: finding nothing there says nothing of the others. */
+  #owesLook = false;
   #state: "open" | "gone" | "over" = "open";
   /** When the data was asked last, or the wait was ended: what came before was no work. */
   #begunMs: number;
@@ -212,7 +214,10 @@ export class BlockedCommand implements Blocked {
     if (this.#state !== "open" || this.#last !== undefined) return;
     this.#last = { reply };
     if (this.#overdue !== undefined) this.#finishOverdue(this.#overdue.error);
-    if (this.#isAsking) return;
+    if (this.#isAsking) {
+      this.#owesLook = looksAgain && this.#client.waits.forKey !== undefined && this.#keys.length > 1;
+      return;
+    }
     this.#begunMs = this.#host.clock.monotonicMs();
     if (looksAgain) this.#ask(this.#args);
     else this.#finish(reply);
@@ -298,8 +303,14 @@ export class BlockedCommand implements Blocked {
     if (this.#state !== "open") this.#putBack(from, reply);
     else if (isNothing(reply) && this.#keysLeft.length > 0) this.#askNext();
     else if (!waitsOn || (isRefused && this.#isTimeOver)) this.#finish(reply);
+    else if (this.#owesLook) this.#lookLast();
     else if (this.#last !== undefined) this.#finish(this.#last.reply);
     else this.#waitOn(isRefused);
+  }
+
+  #lookLast(): void {
+    this.#owesLook = false;
+    this.#ask(this.#args);
   }
 
   /** Somebody was faster, or the partition has no leader at the moment. */
@@ -374,6 +385,7 @@ export class BlockedCommand implements Blocked {
     if (refusal === undefined) return undefined;
     const hasEnded = this.#state !== "open" || this.#last !== undefined;
     this.#keysLeft = [];
+    this.#owesLook = false;
     this.#end(refusal);
     return hasEnded ? undefined : refusal;
   }

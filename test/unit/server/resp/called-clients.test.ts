@@ -74,6 +74,17 @@ test("a client whose pop was refused begins with its first key again", () => {
   assert.deepEqual(asked(), ["BLPOP high 0"]);
 });
 
+test("a client whose time ends while it finds nothing in one key looks at all of them, once", () => {
+  const { clock, called, asked, answer } = start();
+  called("BLPOP low other 0.01");
+  clock.advance(10);
+  assert.deepEqual(asked(), ["BLPOP low 0.01"]);
+  answer(null);
+  assert.deepEqual(asked(), ["BLPOP low other 0.01"]);
+  answer(null);
+  assert.deepEqual(asked(), []);
+});
+
 for (const [apartMs, attempts] of [
   [10, 5],
   [5_000, 20],
