@@ -11,6 +11,7 @@ import type { Requests } from "../requests.js";
 import { checkOrphan, type OrphanHost } from "./orphaned-scripts.js";
 import { distinct, type QueuedTransaction } from "./queued-transaction.js";
 import { notCarriedOut, RunLimit } from "./run-limit.js";
+import { TornReads } from "./torn-reads.js";
 import { joinParts, type Part } from "./transaction-parts.js";
 import type { Step, TransactionStage } from "./transaction-stage.js";
 
@@ -37,6 +38,9 @@ export async function runLong(
   const slices = member.transaction.slices();
   const touched = new Set<Key>();
   const limit = new RunLimit(clock, stage.isHolding);
+  // Only in a first run: a script that finds its keys bit by bit would else be stopped again and again. A read would wait for locks.
+  const mayBeTorn = member.conflicts === 0 && !stage.isHolding;
+  const tornReads = mayBeTorn ? new TornReads(clock, stage.source, member) : undefined;
   const checkStep = (view: StagedView): void => {
     checkSize(stage, touched.size + view.touchedCount);
     checkOrphan(host, member, limit);
@@ -58,8 +62,9 @@ export async function runLong(
       listed: member.listed,
       reply: null,
     };
+    const whole = { limit, tornReads: findsKeys ? tornReads : undefined };
     const missing = stage.try(step);
-    const hasRun = missing === undefined || (await stage.tryFetching(step, missing, limit.deadlineMs, limit));
+    const hasRun = missing === undefined || (await stage.tryFetching(step, missing, limit.deadlineMs, whole));
     limit.check();
     for (const key of step.keys) touched.add(key);
     checkSize(stage, touched.size);

@@ -50,8 +50,6 @@ interface Queued extends QueuedTransaction {
   isAnswered: boolean;
   /** It has had its wait for clients, or needed none. */
   wasReady: boolean;
-  /** Times that others were faster. */
-  conflicts: number;
   /** Of a round with it. Halved when one has failed, perhaps for the sake of somebody else. */
   membersMax: number;
   /** When it came, or when one that it waits for was committed last. */

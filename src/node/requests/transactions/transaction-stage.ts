@@ -21,6 +21,7 @@ import { lookAhead } from "./look-ahead.js";
 import { distinct, keysOfAll, type QueuedTransaction, type Transaction } from "./queued-transaction.js";
 import { RunLimit } from "./run-limit.js";
 import { type AskedWrite, StagedReplies } from "./staged-replies.js";
+import type { TornReads } from "./torn-reads.js";
 import { type Part, partsOf } from "./transaction-parts.js";
 import { TransactionSource } from "./transaction-source.js";
 
@@ -36,6 +37,12 @@ export interface Step {
   reply: Reply;
   isHeavy?: boolean;
   isDear?: boolean;
+}
+
+/** What the slices of a long transaction share. */
+export interface WholeRun {
+  readonly limit: RunLimit;
+  readonly tornReads: TornReads | undefined;
 }
 
 /** A run that takes more than one turn: its steps on that view, not begun. */
@@ -218,7 +225,7 @@ export class TransactionStage {
    * Until it has run. False when something has changed that was read, it lists keys that are not guarded, it is too slow for
    * this round, or the time is over. `whole`: of the transaction that it is a slice of. Rejects with `MinikeyError`.
    */
-  async tryFetching(step: Step, first: Hindrance, deadlineMs: number, whole?: RunLimit): Promise<boolean> {
+  async tryFetching(step: Step, first: Hindrance, deadlineMs: number, whole?: WholeRun): Promise<boolean> {
     let fetches = 0;
     // Of all its runs in steps, from the start of the first: it begins again after each fetch.
     let limit: RunLimit | undefined;
@@ -226,8 +233,9 @@ export class TransactionStage {
     const nextTurn = async (): Promise<void> => {
       await this.nextTurn();
       limit ??=
-        whole?.extend(this.#clock.monotonicMs() - askedMs) ?? new RunLimit(this.#clock, this.isHolding);
+        whole?.limit.extend(this.#clock.monotonicMs() - askedMs) ?? new RunLimit(this.#clock, this.isHolding);
       limit.check();
+      await whole?.tornReads?.check();
     };
     const host = { isUrgent: this.isHolding, nextTurn };
     try {

@@ -113,6 +113,31 @@ test("nor is one refused that waits for another which waits for it", async () =>
   assert.deepEqual(new Set([counted, countedBehind]), new Set([1, 2]));
 });
 
+test("one that loops on a state that never was begins again, and on one that was it does not", async (t) => {
+  const cluster = await busyCluster(20);
+  const [node, other] = cluster.nodes;
+  const steps = t.mock.method(LuaEngine.prototype, "step").mock;
+  await replies(cluster, node, [
+    ["SET", A, "2"],
+    ["RPUSH", B, "a", "b"],
+  ]);
+  const waitForAll = `while #items < count do end return count`;
+  const readLate = slowed(`local items = redis.call('LRANGE', '${B}', 0, -1) ${waitForAll}`);
+  const sent = send(cluster, node, [
+    ["EVAL", `local count = tonumber(redis.call('GET', '${A}')) ${readLate}`, "0"],
+  ]);
+  await until(cluster, "it has read the count", () => steps.callCount() > 0);
+  for (const { process } of cluster.nodes) process!.turnGapMs = process === node.process ? 100 : 0;
+  await replies(cluster, other, [["MULTI"], ["DECR", A], ["LPOP", B], ["EXEC"]]);
+  assert.deepEqual(await outcomeOf(cluster, "it ends", sent), [1]);
+
+  const begun = t.mock.method(TransactionSource.prototype, "add").mock;
+  const long = `${slowed(`redis.call('GET', '${A}')`)} for _ = 1, 3e5 do end return 'done'`;
+  const beganMs = cluster.world.nowMs;
+  assert.deepEqual(await outcomeOf(cluster, "it ends", send(cluster, node, [["EVAL", long, "0"]])), ["done"]);
+  assert.deepEqual([cluster.world.nowMs - beganMs > 2_000, begun.callCount()], [true, 1]);
+});
+
 /** Sends the commands, and closes the connection when they have arrived. */
 async function sendAndLeave(cluster: SimCluster, commands: readonly string[][]): Promise<void> {
   const connections = new RedisConnections(cluster);

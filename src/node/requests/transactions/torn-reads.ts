@@ -1,0 +1,44 @@
+/**
+ * A script reads keys as it comes to them, so it may see a state that never was (docs/adr/0032). As a rule that is noticed when
+ * it ends. But on such a state it may never end, as when it waits for as many elements as a counter says.
+ */
+import { MinikeyError } from "../../../core/errors.js";
+import type { Clock } from "../../../ports/clock.js";
+import { distinct, type QueuedTransaction } from "./queued-transaction.js";
+import type { TransactionSource } from "./transaction-source.js";
+
+/** A run that has read no further key for so long may be in such a loop. */
+const QUIET_MS = 1_000;
+
+export class TornReads {
+  readonly #clock: Pick<Clock, "monotonicMs">;
+  readonly #source: TransactionSource;
+  readonly #member: QueuedTransaction;
+  /** So many of the keys that were read are known to be of one moment. */
+  #togetherCount: number;
+  #readCount = 0;
+  #readAtMs = 0;
+
+  /** Before the run: `source` has only what was read together. */
+  constructor(clock: Pick<Clock, "monotonicMs">, source: TransactionSource, member: QueuedTransaction) {
+    this.#clock = clock;
+    this.#source = source;
+    this.#member = member;
+    this.#togetherCount = source.entries.size;
+  }
+
+  /** Between two turns of the run. Rejects with `CONFLICT` when it is to begin again, on all of these keys at one moment. */
+  async check(): Promise<void> {
+    const { entries } = this.#source;
+    const nowMs = this.#clock.monotonicMs();
+    if (entries.size !== this.#readCount) [this.#readCount, this.#readAtMs] = [entries.size, nowMs];
+    if (entries.size === this.#togetherCount || nowMs - this.#readAtMs < QUIET_MS) return;
+    const member = this.#member;
+    const keys = [...entries.keys()];
+    const current = await member.transaction.readTogether(keys, entries);
+    this.#togetherCount = keys.length;
+    if (keys.every((key) => current.get(key)?.version === entries.get(key)?.version)) return;
+    member.keys = distinct([...member.keys, ...keys]);
+    throw new MinikeyError("CONFLICT", "the keys were changed by others at the same time");
+  }
+}
