@@ -101,7 +101,8 @@ export class Session {
     this.principal = undefined;
     this.name = "";
     this.protocol = 2;
-    this.replies = "on";
+    // A `CLIENT REPLY SKIP` is for this very command.
+    if (this.replies === "off") this.replies = "on";
     this.noEvict = false;
     this.noTouch = false;
     this.transaction.reset();

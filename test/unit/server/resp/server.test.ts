@@ -145,6 +145,8 @@ describe("a RESP connection", () => {
     );
     connection.send(Buffer.from("CLIENT REPLY SKIP\r\nCLIENT REPLY ON\r\nGET a\r\n"));
     assert.deepEqual(await replies(connection, 3), ["$1\r\n1\r\n", "+OK\r\n", "$1\r\n2\r\n"]);
+    connection.send(Buffer.from("CLIENT REPLY SKIP\r\nRESET\r\nPING\r\nCLIENT REPLY OFF\r\nRESET\r\n"));
+    assert.deepEqual(await replies(connection, 2), ["+PONG\r\n", "+RESET\r\n"]);
   });
 
   it("gets its last replies when it has closed its side", async () => {
