@@ -15,6 +15,7 @@ import { type Entry, makeArgs } from "../../../commands/types.js";
 import { type Key, pooledCopy } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";
 import type { GroupId } from "../../../core/ids.js";
+import { isCollection } from "../../../core/value-types.js";
 import type { Route } from "../../cluster/router.js";
 import type { PageCopies } from "../../partition/page-copies.js";
 import { KV_PAGES } from "../../partition/pages-command.js";
@@ -31,6 +32,8 @@ export type SourceHost = Pick<Requests, "replica" | "isServed" | "read">;
 interface Read {
   readonly record: NodeBytes;
   readonly pages: Map<number, NodeBytes>;
+  /** Fetched, and not read yet. */
+  readonly unused: Set<number>;
   /** Times that pages were fetched. */
   fetches: number;
 }
@@ -38,6 +41,13 @@ interface Read {
 /** Fetches of a single page: enough for some ways from the root to a leaf. Each later one brings four times as many. */
 const SINGLE_FETCHES = 4;
 const FETCHED_PAGES_MAX = 8192;
+/**
+ * A run begins anew after each fetch. So after this many, each fetched page that is read earns the *credit* for some more, also of
+ * the next collections. What is fetched in vain stays within twice of what is needed.
+ */
+const FETCHES_WITHOUT_CREDIT = 16;
+const CREDIT_A_PAGE = 3;
+const COLLECTIONS_AHEAD_MAX = 32;
 
 export class TransactionSource implements DraftSource {
   readonly route: Route;
@@ -50,6 +60,9 @@ export class TransactionSource implements DraftSource {
   /** Found to have a leader since anything was last waited for. */
   readonly #served = new Set<GroupId>();
   readonly #kept = new Map<GroupId, PageCopies>();
+  /** Of pages, from all collections. */
+  #fetches = 0;
+  #credit = 0;
 
   /** `route`: in the keyspace's present partitions. */
   constructor(host: SourceHost, route: Route, nowMs: number) {
@@ -135,7 +148,8 @@ export class TransactionSource implements DraftSource {
   }
 
   page(key: Key, page: number): NodeBytes {
-    const { pages } = this.#readOf(key);
+    const { pages, unused } = this.#readOf(key);
+    if (unused.size > 0 && unused.delete(page)) this.#credit += CREDIT_A_PAGE;
     const known = pages.get(page);
     if (known !== undefined) return known;
     const group = groupOfKey(key, this.route);
@@ -152,20 +166,45 @@ export class TransactionSource implements DraftSource {
     if (read !== undefined) return read;
     const record = this.#fetched.get(key);
     if (record === undefined) throw malformedAnswer();
-    read = { record, pages: new Map(), fetches: 0 };
+    read = { record, pages: new Map(), unused: new Set(), fetches: 0 };
     this.#collections.set(key, read);
     return read;
   }
 
   /**
-   * Fetches a page that was not at hand, and others with it when the collection seems to be read through. False when one is gone:
-   * the collection has changed. Rejects with `MinikeyError`.
+   * Fetches a page that was not at hand, and others with it when its collection, or one after the other of `keys`, seems to be read
+   * through. False when one is gone: the collection has changed. Rejects with `MinikeyError`.
    */
-  async fetchPage(key: Key, page: number): Promise<boolean> {
+  async fetchPage(key: Key, page: number, keys: readonly Key[]): Promise<boolean> {
     const read = this.#readOf(key);
     read.fetches += 1;
+    this.#fetches += 1;
     const count = Math.min(4 ** Math.max(0, read.fetches - SINGLE_FETCHES), FETCHED_PAGES_MAX);
-    const wanted = pagesFrom(page, count, read);
+    const credit = this.#fetches > FETCHES_WITHOUT_CREDIT ? Math.min(this.#credit, FETCHED_PAGES_MAX) : 0;
+    const wanted = lackingPages(read, Math.max(count, credit), page);
+    const ahead = this.#lackingBehind(key, keys, credit - wanted.length);
+    const fetches = [[key, wanted] as const, ...ahead].map((part) => this.#fetchPages(...part));
+    const [isFetched] = await Promise.all(fetches);
+    return isFetched;
+  }
+
+  /** Of the collections behind that key which have no replica here: so many pages in all. */
+  #lackingBehind(key: Key, keys: readonly Key[], count: number): (readonly [Key, number[]])[] {
+    const lacking: (readonly [Key, number[]])[] = [];
+    let left = count;
+    for (const next of left > 0 ? keys.slice(keys.indexOf(key) + 1) : []) {
+      const entry = this.#fetched.get(next);
+      if (entry === undefined || !isCollection(entry.type) || this.machineWith(next) !== undefined) continue;
+      const pages = lackingPages(this.#readOf(next), left);
+      if (pages.length > 0) lacking.push([next, pages]);
+      left -= pages.length;
+      if (left === 0 || lacking.length === COLLECTIONS_AHEAD_MAX) break;
+    }
+    return lacking;
+  }
+
+  async #fetchPages(key: Key, wanted: readonly number[]): Promise<boolean> {
+    const read = this.#readOf(key);
     const reply = await new Promise<Reply>((resolve) => {
       const args = makeArgs([KV_PAGES.name, ...wanted.map(String)]);
       const sink = { onReply: (answer: Reply) => resolve(retainReply(answer)) };
@@ -177,19 +216,21 @@ export class TransactionSource implements DraftSource {
     for (const [i, node] of (reply as readonly Reply[]).entries()) {
       if (!(node instanceof Slice)) return false;
       read.pages.set(wanted[i], node);
+      read.unused.add(wanted[i]);
+      this.#credit -= 1;
       this.sizeBytes += node.end - node.start;
     }
     return true;
   }
 }
 
-/** That page, and others that are known of and not read, `count` in all at most. */
-function pagesFrom(page: number, count: number, { record, pages }: Read): number[] {
-  const wanted = [page];
+/** Those that are known of and not at hand, `count` at most. `first`: one of them. */
+function lackingPages({ record, pages }: Read, count: number, first?: number): number[] {
+  const wanted = first === undefined ? [] : [first];
   for (const node of [...rootsOf(record), ...pages.values()]) {
     for (const child of childPages(node)) {
       if (wanted.length === count) return wanted;
-      if (child !== page && !pages.has(child)) wanted.push(child);
+      if (child !== first && !pages.has(child)) wanted.push(child);
     }
   }
   return wanted;

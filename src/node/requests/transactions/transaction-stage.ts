@@ -288,7 +288,7 @@ export class TransactionStage {
       const { key, page } = missing;
       return await (page === undefined
         ? this.#fetch(step, key, fetches, host)
-        : this.source.fetchPage(key, page));
+        : this.source.fetchPage(key, page, step.keys));
     }
     if (!covers(this.#guarded, missing.prefix)) return false;
     await missing.obtain();

@@ -8,9 +8,11 @@ import { loadLua, SCRIPT_CLOCK } from "../../../../../sim/cluster/node-scripts.j
 import { NOTHING_WATCHED, transactionWords } from "../../../../../sim/workloads/transfers.js";
 import { Tree, Walk } from "../../../../../src/collections/tree.js";
 import { DoubleReply } from "../../../../../src/commands/reply.js";
+import type { Run } from "../../../../../src/commands/types.js";
 import type { MinikeyError } from "../../../../../src/core/errors.js";
 import { listOf } from "../../../../../src/core/lists.js";
 import { LIGHT_ITEMS_A_STEP, type Work } from "../../../../../src/core/work.js";
+import { KV_PAGES } from "../../../../../src/node/partition/pages-command.js";
 import { StorePages } from "../../../../../src/node/partition/store-pages.js";
 import { HeavyRuns } from "../../../../../src/node/requests/transactions/heavy-runs.js";
 import {
@@ -307,6 +309,29 @@ test("so does a write through a node that has no replica", async (t) => {
     ];
     assert.deepEqual(await inSteps(t, cluster, commands, node), ["OK", SIZE, SIZE]);
   }
+});
+
+test("such a node fetches many collections in a few rounds, and little of those that it only looks into", async (t) => {
+  const cluster = await filledCluster(0, { replicas: 1 });
+  const keys = listOf(60, (i) => `list ${i}`);
+  const elements = MEMBERS.slice(0, 1_500);
+  for (const key of keys) await ask(cluster, cluster.nodes[0], ["RPUSH", key, ...elements]);
+  const fetches = t.mock.method(TransactionSource.prototype, "fetchPage").mock;
+  const pages = t.mock.method(KV_PAGES as { run: Run }, "run").mock;
+  const fetchedFor = async (wordsOf: (key: string) => Words, reply: unknown) => {
+    for (const mock of [fetches, pages]) mock.resetCalls();
+    const replies = await ask(cluster, cluster.nodes[0], multi(...keys.map(wordsOf)));
+    assert.deepEqual(
+      replies,
+      keys.map(() => reply),
+    );
+    const count = pages.calls.reduce((sum, { result }) => sum + (result as unknown[]).length, 0);
+    return { rounds: fetches.callCount(), pages: count };
+  };
+  const whole = await fetchedFor((key) => ["LRANGE", key, "0", "-1"], elements);
+  assert.ok(whole.rounds > 0 && whole.rounds <= 25, `${whole.rounds} rounds`);
+  const last = await fetchedFor((key) => ["LINDEX", key, "-1"], elements.at(-1));
+  assert.ok(last.pages > 0 && last.pages <= 3 * keys.length, `${last.pages} of ${whole.pages} pages`);
 });
 
 test("a read shows the moment at which it began, and neither begins again nor locks when its keys are written", async (t) => {
