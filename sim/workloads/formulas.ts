@@ -25,6 +25,8 @@ export class Formulas implements Workload {
   readonly name = "formulas";
   readonly property = "reads of one moment";
   #computed = 0;
+  /** Questions that may have reached a node: a program may know only one that has yet to join. */
+  #asked = 0;
   /** Writes that are done for certain. */
   #written = 0;
 
@@ -50,7 +52,9 @@ export class Formulas implements Workload {
 
   #compute(load: Load, client: LoadClient, next: () => void): void {
     const wasWritten = this.#written > 0;
+    this.#asked += 1;
     client.send(QUESTION.split(" "), (answer) => {
+      if (isUnsent(answer)) this.#asked -= 1;
       load.expect(isRight(answer, wasWritten), `${QUESTION} replied ${String(answer)}, not ${TOTAL}`);
       if (isKnown(answer)) this.#computed += 1;
       next();
@@ -58,11 +62,16 @@ export class Formulas implements Workload {
   }
 
   async check(load: Load): Promise<void> {
-    const isAnswered = this.#computed > 0 || this.#written <= WRITES_WITHOUT_ANSWER_MAX;
+    const isAnswered = this.#computed > 0 || this.#asked === 0 || this.#written <= WRITES_WITHOUT_ANSWER_MAX;
     load.expect(isAnswered, "no formula was ever computed");
     await Promise.resolve();
   }
 }
+
+const isUnsent = (answer: Answer): boolean =>
+  answer instanceof MinikeyError &&
+  answer.code === "CONNECTION_LOST" &&
+  answer.message.startsWith("not sent");
 
 /** Nothing is there before the first write. */
 function isRight(answer: Answer, wasWritten: boolean): boolean {
