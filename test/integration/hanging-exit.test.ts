@@ -15,6 +15,13 @@ import { waitFor } from "../support/wait.js";
 
 /** Opening a FIFO that nobody writes to holds a thread of Node.js's pool in the system, as such a file system does. */
 const HANG = 'fs.open("fifo", "r", () => {});';
+/** The thread has begun when the node does. */
+const HANG_IN_THREAD = `
+  const begun = new Int32Array(new SharedArrayBuffer(4));
+  const code = 'const { workerData } = require("node:worker_threads"); Atomics.store(workerData, 0, 1);' +
+    'Atomics.notify(workerData, 0); require("node:fs").openSync("fifo", "r");';
+  new (require("node:worker_threads").Worker)(code, { eval: true, workerData: begun });
+  Atomics.wait(begun, 0, 0, 10_000);`;
 
 /** The log cannot be written from the value `doomed` on. `then` runs right after the node has been told. */
 const failLog = (then: string): string => `
@@ -101,14 +108,16 @@ for (const { way, prelude, skip, failed, misconfigured, stopped } of [
       assert.deepEqual(await endByDisk(t, prelude + DEAD_DISK), failed);
     });
 
-    it("at an uncaught exception", async (t) => {
-      const breaks = 'process.on("SIGUSR2", () => { throw new Error("a broken invariant"); });';
-      const node = await launch(t, prelude + HANG + breaks);
-      await node.says("is up");
-      node.child.kill("SIGUSR2");
-      assert.deepEqual(await node.ended(), failed);
-      assert.match(node.said(), /Error: a broken invariant\n\s+at /);
-    });
+    for (const [where, hang] of Object.entries({ "the pool": HANG, "another thread": HANG_IN_THREAD })) {
+      it(`at an uncaught exception, when the call is in ${where}`, async (t) => {
+        const breaks = 'process.on("SIGUSR2", () => { throw new Error("a broken invariant"); });';
+        const node = await launch(t, prelude + hang + breaks);
+        await node.says("is up");
+        node.child.kill("SIGUSR2");
+        assert.deepEqual(await node.ended(), failed);
+        assert.match(node.said(), /Error: a broken invariant\n\s+at /);
+      });
+    }
 
     it("when its data directory is a file", async (t) => {
       const node = await launch(t, prelude + HANG, ["--data", "preload.cjs"]);

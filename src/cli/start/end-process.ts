@@ -31,15 +31,16 @@ export async function endProcess(status: number, onHanging: () => void): Promise
 
 /**
  * Without another turn of the event loop: a node that has failed must not answer or write anything more. So it cannot see
- * whether its calls return, and takes each for one that may hang. By a signal only where the status cannot be had.
+ * whether its calls return, nor does it know those of its other threads. By a signal only where the status cannot be had.
  */
 export function endProcessNow(status: number): never {
   // The last listener: those before it flush the log and wait for LMDB.
   process.once("exit", () => {
-    if (!hasFileCalls()) return;
     tryExecve(status);
     // systemd takes SIGTERM for a clean end, and would not start the node again.
-    startWatchdog(status === 0 ? "SIGTERM" : "SIGKILL");
+    const signal = status === 0 ? "SIGTERM" : "SIGKILL";
+    process.removeAllListeners(signal);
+    if (!tryStartWatchdog(signal) && hasFileCalls()) process.kill(process.pid, signal);
   });
   return process.exit(status);
 }
@@ -63,14 +64,13 @@ function tryExecve(status: number): void {
 type Execve = (file: string, args: readonly string[], environment: NodeJS.ProcessEnv) => never;
 
 /** A process, since threads are stopped before the pool is waited for. Its input ends when this process does. */
-function startWatchdog(signal: "SIGTERM" | "SIGKILL"): void {
+function tryStartWatchdog(signal: "SIGTERM" | "SIGKILL"): boolean {
   const script = `
     process.stdin.on("end", () => process.exit()).resume();
     setTimeout(() => {
       console.error("minikey: a file system does not answer: ending by ${signal}");
       process.kill(${process.pid}, "${signal}");
     }, ${EXIT_WAIT_MS});`;
-  process.removeAllListeners(signal);
   try {
     // Detached, or a further Ctrl-C would end it.
     const watchdog = spawn(process.execPath, ["-e", script], {
@@ -78,9 +78,9 @@ function startWatchdog(signal: "SIGTERM" | "SIGKILL"): void {
       stdio: ["pipe", "ignore", "inherit"],
       detached: true,
     });
-    if (watchdog.pid !== undefined) return;
+    return watchdog.pid !== undefined;
   } catch {
     // No memory for it, or no permission.
+    return false;
   }
-  process.kill(process.pid, signal);
 }
