@@ -32,7 +32,8 @@ class PackedList extends LongList {
     const writer = new ByteWriter(valueBytes + textBytes + ITEM_HEAD_BYTES * allItems, allocUnsafeBytes);
     for (const item of items) encodeReply(writer, item);
     super(items.length, valueBytes, itemsIn(writer.bytes), form, allItems - items.length);
-    this.textBytes = textBytes;
+    // Pairs are two replies in one.
+    this.textBytes = form === "pairs" ? 2 * textBytes : textBytes;
   }
 }
 

@@ -14,14 +14,14 @@ import type { Reply } from "../reply.js";
 import { ITEM_WEIGHT, itemCountAt } from "../stepwise.js";
 import type { Args, CommandSpec, KeyValueView, WeighedView } from "../types.js";
 
-/** What an item may be in a reply: a field and its value, a member and its score, an entry's id and fields. */
-const VALUES_AN_ITEM: Partial<Record<CommandSpec["group"], number>> = { hash: 2, "sorted-set": 2, stream: 4 };
+/** An entry of a stream is a list with another inside. */
+const ITEMS_AN_ENTRY = 2;
 
 /** It names no range: it may go through its whole collection, and answer nothing. */
 export const isSearch = ({ name }: CommandSpec): boolean => name === "LPOS";
 
 /** As `countRead`; 0 for a command that answers an error. */
-function itemsReadBy(view: WeighedView, spec: CommandSpec, args: Args): number {
+export function itemsReadBy(view: WeighedView, spec: CommandSpec, args: Args): number {
   try {
     return spec.countRead?.(view, args) ?? 0;
   } catch (error) {
@@ -44,7 +44,7 @@ export function isLongRead(view: WeighedView, spec: CommandSpec, args: Args): bo
 export function weightOfRange(view: WeighedView, spec: CommandSpec, args: Args): number {
   const items = itemsReadBy(view, spec, args);
   if (isSearch(spec)) return items > SHORT_ITEMS_MAX ? ITEM_WEIGHT.sought * items : 0;
-  return ITEM_WEIGHT.shown * (VALUES_AN_ITEM[spec.group] ?? 1) * items;
+  return ITEM_WEIGHT.shown * (spec.group === "stream" ? ITEMS_AN_ENTRY : 1) * items;
 }
 
 /** As `runCommand`, of a long read on a view that stays as it is meanwhile. */

@@ -6,6 +6,7 @@
  * - Later reads of its owner are put off until it is answered, unless a write is about to pass them.
  * - Only the oldest takes steps. Any whose pages are about to be lost is finished at once.
  */
+import { PART_BYTES_MAX, PART_ITEMS_MAX } from "../../../commands/collections/list-parts.js";
 import { namedKeys } from "../../../commands/plan.js";
 import type { Reply } from "../../../commands/reply.js";
 import { runInSteps } from "../../../commands/run.js";
@@ -22,6 +23,7 @@ import type { ReadOwner, ReplySink, RequestContext } from "../../protocol/databa
 import { answer } from "../../protocol/pending.js";
 import { nodeStopping } from "../../protocol/refusal.js";
 import { TOO_LONG } from "../long-replies/frames.js";
+import { expectedReplyBytes } from "./expected-size.js";
 import type { TurnClock } from "./put-off-reads.js";
 import { ownerOf, type ReplyBudget } from "./reply-budget.js";
 import { BYTES_A_PAGE_BYTE, SEARCHED_PAGE_BYTES_MAX } from "./searches.js";
@@ -31,8 +33,10 @@ import { StepPermits } from "./step-permits.js";
 const PERMITS = 4;
 /** With those that cannot wait. Each is told of every page that goes. */
 const READS_MAX = 512;
-/** So little is read in less time than steps take to begin. */
-const [FEW_BYTES, FEW_ITEMS] = [256 * 1024, 256];
+/** Of the replies of those, as estimated: all are in memory together when they have to be finished at once. */
+const UNPERMITTED_BYTES_MAX = 128 * 1024 * 1024;
+/** Less is one step anyway. */
+const [FEW_BYTES, FEW_ITEMS] = [PART_BYTES_MAX, PART_ITEMS_MAX];
 
 /** In place of a reply: the read has not been carried out, and is to `begin`. */
 export const NEEDS_STEPS = Symbol("needs steps");
@@ -97,6 +101,7 @@ export class SteppedReads {
   /** The oldest first. */
   readonly #reads: SteppedRead[] = [];
   #freePermits = PERMITS;
+  #unpermittedBytes = 0;
 
   constructor(host: SteppedReadsHost, budget: Pick<ReplyBudget, "hold">) {
     this.#host = host;
@@ -112,7 +117,7 @@ export class SteppedReads {
 
   /** For one more without a permit. */
   get hasRoom(): boolean {
-    return this.#reads.length < READS_MAX;
+    return this.#reads.length < READS_MAX && this.#unpermittedBytes < UNPERMITTED_BYTES_MAX;
   }
 
   /** As `PartitionMachine.read`, unless that would take long. `items`: how many of a range there is time for. */
@@ -176,9 +181,12 @@ export class SteppedReads {
     { sink, context }: Asker,
     { hasPermit, onAnswered }: StepTerms,
   ): void {
+    const expectedBytes = hasPermit ? 0 : expectedReplyBytes(machine.view, spec, args);
+    this.#unpermittedBytes += expectedBytes;
     if (hasPermit) this.#freePermits -= 1;
     const release = this.#budget.hold(ownerOf(sink, context));
     const onReply = (reply: Reply): void => {
+      this.#unpermittedBytes -= expectedBytes;
       if (hasPermit) this.#freePermits += 1;
       answer(sink, context, "read", reply);
       release();

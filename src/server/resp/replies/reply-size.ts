@@ -29,7 +29,7 @@ export function estimateReplyBytes(reply: Reply): number {
 function estimateOther(reply: Exclude<Reply, string | number | bigint | boolean | null | Slice>): number {
   if (Array.isArray(reply)) return estimateList(reply);
   if (reply instanceof LongList)
-    return reply.valueBytes + FRAME_BYTES * (1 + reply.length + reply.innerItems);
+    return reply.valueBytes + reply.textBytes + FRAME_BYTES * (1 + reply.length + reply.innerItems);
   if (reply instanceof SetReply) return estimateList(reply.items);
   if (reply instanceof VerbatimReply) return FRAME_BYTES + utf8Length(reply.text);
   if (reply instanceof ProtocolReply) {

@@ -5,7 +5,7 @@ import { NOTHING_WATCHED, transactionWords } from "../../../../sim/workloads/tra
 import { ByteWriter } from "../../../../src/codec/byte-writer.js";
 import { hasLongList } from "../../../../src/commands/long-lists.js";
 import { packed } from "../../../../src/commands/packed-list.js";
-import { LongList, ProtocolReply, type Reply, Slice } from "../../../../src/commands/reply.js";
+import { inForm, LongList, ProtocolReply, type Reply, Slice } from "../../../../src/commands/reply.js";
 import { encodeReply, replyBytesOf, valueBytesOf } from "../../../../src/commands/reply-encoding.js";
 import { runCommand } from "../../../../src/commands/run.js";
 import { specOf } from "../../../../src/commands/table.js";
@@ -14,6 +14,7 @@ import { weightOn } from "../../../../src/commands/weight.js";
 import { latin1ToBytes } from "../../../../src/core/bytes.js";
 import { listOf } from "../../../../src/core/lists.js";
 import { LongReply } from "../../../../src/server/resp/replies/long-reply.js";
+import { estimateReplyBytes } from "../../../../src/server/resp/replies/reply-size.js";
 import { type Protocol, RespWriter } from "../../../../src/server/resp/replies/resp-writer.js";
 import { MemoryView } from "../../../support/memory-view.js";
 
@@ -48,22 +49,22 @@ run(["HSET", "hash", ...ITEMS.flatMap((item) => [item, "value"])]);
 run(["ZADD", "board", ...ITEMS.flatMap((item, i) => [`${i / 4}`, item])]);
 for (const [i, item] of ITEMS.entries()) run(["XADD", "stream", `${i + 1}-0`, "field", item]);
 
-/** Each with the items that it shows, those inside them included as they weigh. */
+/** Each with its items; an entry of a stream counts twice. */
 const RANGES = {
   "LRANGE list 0 -1": 300,
   "LRANGE list 10 49": 40,
   "SMEMBERS set": 300,
-  "HGETALL hash": 600,
-  "ZRANGE board 0 -1 WITHSCORES": 600,
-  "ZRANGEBYSCORE board (10 20": 80,
-  "ZREVRANGEBYSCORE board +inf -inf LIMIT 290 50": 20,
+  "HGETALL hash": 300,
+  "ZRANGE board 0 -1 WITHSCORES": 300,
+  "ZRANGEBYSCORE board (10 20": 40,
+  "ZREVRANGEBYSCORE board +inf -inf LIMIT 290 50": 10,
   "SSCAN set 0 COUNT 1000": 300,
-  "HSCAN hash 0 MATCH item* COUNT 20": 40,
-  "ZSCAN board 0": 20,
-  "XRANGE stream - +": 1_200,
-  "XREVRANGE stream 100 (80": 80,
-  "XRANGE stream 7 + COUNT 10": 40,
-  "XREAD COUNT 60 STREAMS stream stream 0 290": 280,
+  "HSCAN hash 0 MATCH item* COUNT 20": 20,
+  "ZSCAN board 0": 10,
+  "XRANGE stream - +": 600,
+  "XREVRANGE stream 100 (80": 40,
+  "XRANGE stream 7 + COUNT 10": 20,
+  "XREAD COUNT 60 STREAMS stream stream 0 290": 140,
 };
 
 function encoded(reply: Reply): string {
@@ -124,6 +125,13 @@ test("its items may be as deep as a script makes them", () => {
   const deep = listOf(100, String).reduce<Reply>((inner) => [inner], 1);
   const reply = listOf(4, () => deep);
   assert.equal(sent(packed(reply), 2).text, sent(reply, 2).text);
+});
+
+test("texts count alike in pairs, which have two forms, and towards what a connection has unsent", () => {
+  const texts = listOf(4, () => "x".repeat(1_000));
+  const pairs = inForm(texts, "pairs");
+  assert.equal(replyBytesOf(packed(pairs), 64), replyBytesOf(pairs, 64));
+  assert.equal(estimateReplyBytes(packed(texts)), estimateReplyBytes(texts));
 });
 
 test("two forms of a reply that differ in more than pairs stay as they are", () => {

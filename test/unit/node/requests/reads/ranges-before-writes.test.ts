@@ -5,6 +5,7 @@ import { newContext } from "../../../../../sim/cluster/client.js";
 import type { SimCluster } from "../../../../../sim/cluster/cluster.js";
 import { Walk } from "../../../../../src/collections/tree.js";
 import { listOf } from "../../../../../src/core/lists.js";
+import { SteppedReads } from "../../../../../src/node/requests/reads/stepped-reads.js";
 import { ask, mostInOneTurn, pass, startedCluster, until } from "../../scenario.js";
 
 const ITEMS_A_MS = 1_000;
@@ -43,7 +44,7 @@ function sendRounds(cluster: SimCluster, rounds: number, length: number): Map<nu
 }
 
 for (const [rounds, length] of [
-  [100, 1_000],
+  [100, 2_000],
   [20, 9_000],
 ]) {
   test(`${rounds} ranges of ${length} elements`, async (t) => {
@@ -54,6 +55,28 @@ for (const [rounds, length] of [
     for (const [i, range] of ranges) assert.deepEqual(range, [`${i}`, ...ELEMENTS.slice(1, length)]);
   });
 }
+
+test("no more of them are in steps than may be in memory together: the others are read at once", async (t) => {
+  const cluster = await startedCluster({ partitions: 1 });
+  await pass(cluster, 5_000);
+  const large = "x".repeat(1_000_000);
+  for (let i = 0; i < 9; i += 1) await ask(cluster, cluster.nodes[0], ["RPUSH", "large", large]);
+  const begun = t.mock.method(SteppedReads.prototype, "begin").mock;
+  for (let round = 0; round < 2; round += 1) {
+    begun.resetCalls();
+    const lengths: number[] = [];
+    const context = newContext();
+    for (let i = 0; i < 20; i += 1) {
+      const onRange = (range: unknown) => lengths.push((range as unknown[]).length);
+      cluster.submissions.submit(cluster.nodes[0], ["LRANGE", "large", "0", "-1"], context, onRange);
+    }
+    cluster.submissions.submit(cluster.nodes[0], ["SET", "k", "v"], context, (reply) =>
+      assert.equal(reply, "OK"),
+    );
+    await until(cluster, "all are answered", () => lengths.length === 20);
+    assert.deepEqual([new Set(lengths), begun.callCount()], [new Set([9]), 15]);
+  }
+});
 
 test("they take no permits from others, whose long ranges show what there was when they came", async (t) => {
   const { cluster } = await clusterWithList(t);

@@ -96,7 +96,7 @@ async function inSteps(
 }
 
 const MEMBERS = listOf(SIZE, (i) => `member ${i}`);
-const FIRST_MEMBERS_OFTEN = listOf(50, () => ["ZRANGE", A, "0", "499"]);
+const FIRST_MEMBERS_OFTEN = listOf(70, () => ["ZRANGE", A, "0", "499"]);
 
 const CASES: readonly (readonly [what: string, commands: readonly Words[], replies: readonly unknown[]])[] = [
   [
