@@ -146,11 +146,9 @@ export class ClientTransaction {
 
   /** A command was refused: how that is answered. Inside MULTI nothing will be carried out, and a refused EXEC ends it. */
   refuse(refusal: MinikeyError, spec?: CommandSpec): MinikeyError {
-    if (spec?.name !== "EXEC") {
-      this.#isSpoilt ||= this.isOpen;
-      const failsWatch = !this.isOpen && spec?.name === "WATCH" && refusal.retryable;
-      return failsWatch ? this.failWatch(refusal) : refusal;
-    }
+    if (!this.isOpen) return spec?.name === "WATCH" && refusal.retryable ? this.failWatch(refusal) : refusal;
+    this.#isSpoilt = true;
+    if (spec?.name !== "EXEC") return refusal;
     this.reset();
     const word = ERROR_CLASSES[refusal.code].resp;
     return aborted(word === "ERR" ? `: ${refusal.message}` : `: ${word} ${refusal.message}`);

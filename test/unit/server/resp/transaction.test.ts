@@ -166,7 +166,6 @@ describe("MULTI", () => {
       "-EXECABORT Transaction discarded because of: wrong number of arguments for 'exec' command\r\n",
       ":1\r\n",
     ]);
-    assert.match((await repliesTo("EXEC now"))[0], /^-EXECABORT .*wrong number/, "also without MULTI");
     assert.deepEqual((await repliesTo("DISCARD", "MULTI now", "INCR n")).slice(0, 3), [
       "-ERR DISCARD without MULTI\r\n",
       "-ERR wrong number of arguments for 'multi' command\r\n",
