@@ -82,9 +82,8 @@ export const BLOCKED_MUTANTS: readonly Mutant[] = [
     name: "timeout-while-taking",
     mistake: "A client whose time is over gets nil at once, while its write may be taking an element.",
     file: "src/server/resp/blocked-command.ts",
-    text: "    if (this.#isAsking) return;\n    this.#begunMs = this.#host.clock.monotonicMs();\n    if (looksAgain) this.#ask(this.#args);",
-    replacement:
-      "    this.#begunMs = this.#host.clock.monotonicMs();\n    if (looksAgain && !this.#isAsking) this.#ask(this.#args);",
+    text: "this.#owesLook = looksAgain && this.#client.waits.forKey !== undefined && this.#keys.length > 1;",
+    replacement: "this.#finish(reply);",
     attack: BLOCKED,
   },
 ];
