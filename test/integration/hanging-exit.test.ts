@@ -153,6 +153,11 @@ describe("without process.execve", () => {
   });
 });
 
+it("a failed node keeps its status when its program has been removed", async (t) => {
+  const preload = `process.execPath = "/nowhere/node"; ${failLog(LATER_TURN)}`;
+  assert.deepEqual(await endByDisk(t, preload), { code: 1, signal: null });
+});
+
 const namespaces = findNamespaces();
 const noNamespaces = "reason" in namespaces ? `no namespaces: ${namespaces.reason}` : undefined;
 

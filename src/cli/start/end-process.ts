@@ -5,6 +5,7 @@
  * without its server. Only a signal or `execve` ends such a process.
  */
 import { spawn } from "node:child_process";
+import { accessSync, constants } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 
 /** Calls that are only under way, as one that reads a certificate anew, are over by then. */
@@ -55,6 +56,8 @@ const plainEnvironment = (): NodeJS.ProcessEnv => ({ ...process.env, NODE_OPTION
 function tryExecve(status: number): void {
   const { execPath, execve } = process as { execPath: string; execve?: Execve };
   try {
+    // It aborts where it fails, and an upgrade may have removed the program.
+    accessSync(execPath, constants.X_OK);
     execve?.(execPath, [execPath, "-e", `process.exit(${status})`], plainEnvironment());
   } catch {
     // Not on Windows, nor under the permission model.

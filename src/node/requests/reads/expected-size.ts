@@ -8,7 +8,7 @@ import { isCollection } from "../../../core/value-types.js";
 import type { StoreView } from "../../partition/store-view.js";
 import { mayEndEarly } from "./searches.js";
 
-/** Of a range its share of the collections, and of any other read but a search all of them. A whole number. */
+/** Of a range or of named items their share of the collections, and of any other read but a search all of them. A whole number. */
 export function expectedReplyBytes(view: StoreView, spec: CommandSpec, args: Args): number {
   if (mayEndEarly(spec)) return 0;
   let [items, sizeBytes] = [0, 0];
@@ -18,6 +18,10 @@ export function expectedReplyBytes(view: StoreView, spec: CommandSpec, args: Arg
     if (entry !== undefined && isCollection(entry.type))
       sizeBytes += estimateBytes(entry.type, entry, view.pages);
   }
-  const share = spec.countRead === undefined ? 1 : itemsReadBy(view, spec, args) / Math.max(1, items);
-  return Math.ceil(share * sizeBytes);
+  return Math.ceil((sizeBytes * Math.min(items, itemsAskedFor(view, spec, args))) / Math.max(1, items));
+}
+
+function itemsAskedFor(view: StoreView, spec: CommandSpec, args: Args): number {
+  if (spec.countRead !== undefined) return itemsReadBy(view, spec, args);
+  return spec.items === undefined ? Number.POSITIVE_INFINITY : args.count;
 }

@@ -38,8 +38,8 @@ export async function runLong(
   const slices = member.transaction.slices();
   const touched = new Set<Key>();
   const limit = new RunLimit(clock, stage.isHolding);
-  // Only in a first run: a script that finds its keys bit by bit would else be stopped again and again. A read would wait for locks.
-  const mayBeTorn = member.conflicts === 0 && !stage.isHolding;
+  // Only once: a script that finds its keys bit by bit would else be stopped again and again. A read would wait for locks.
+  const mayBeTorn = !member.wasTorn && !stage.isHolding;
   const tornReads = mayBeTorn ? new TornReads(clock, stage.source, member) : undefined;
   const checkStep = (view: StagedView): void => {
     checkSize(stage, touched.size + view.touchedCount);

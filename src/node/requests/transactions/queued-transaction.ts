@@ -84,8 +84,8 @@ export interface QueuedTransaction {
   /** Of the keys that it is known to list. */
   listed: Prefixes;
   mode: ReadMode;
-  /** Times that others were faster. */
-  conflicts: number;
+  /** A run of it has ended with `TornRun`. */
+  wasTorn: boolean;
   /** It was found to take steps (heavy-runs.ts). */
   isHeavy: boolean;
   /** Its last run was long, and has written: it locks its keys after one conflict, as whoever was faster would be again. */

@@ -4,11 +4,19 @@
  */
 import { MinikeyError } from "../../../core/errors.js";
 import type { Clock } from "../../../ports/clock.js";
+import { asReply } from "../../protocol/refusal.js";
 import { distinct, type QueuedTransaction } from "./queued-transaction.js";
 import type { TransactionSource } from "./transaction-source.js";
 
 /** A run that has read no further key for so long may be in such a loop. */
 const QUIET_MS = 1_000;
+
+/** The run is to begin again, on all of its keys at one moment. That does not count as a conflict. */
+export class TornRun extends MinikeyError {
+  constructor() {
+    super("CONFLICT", "the keys were changed by others at the same time");
+  }
+}
 
 export class TornReads {
   readonly #clock: Pick<Clock, "monotonicMs">;
@@ -27,7 +35,7 @@ export class TornReads {
     this.#togetherCount = source.entries.size;
   }
 
-  /** Between two turns of the run. Rejects with `CONFLICT` when it is to begin again, on all of these keys at one moment. */
+  /** Between two turns of the run. May reject with `TornRun`. */
   async check(): Promise<void> {
     const { entries } = this.#source;
     const nowMs = this.#clock.monotonicMs();
@@ -35,10 +43,15 @@ export class TornReads {
     if (entries.size === this.#togetherCount || nowMs - this.#readAtMs < QUIET_MS) return;
     const member = this.#member;
     const keys = [...entries.keys()];
-    const current = await member.transaction.readTogether(keys, entries);
+    const current = await member.transaction.readTogether(keys, entries).catch(asReply);
+    if (current instanceof MinikeyError) {
+      // The partitions may be back when the script ends, and decide then.
+      this.#readAtMs = this.#clock.monotonicMs();
+      return;
+    }
     this.#togetherCount = keys.length;
     if (keys.every((key) => current.get(key)?.version === entries.get(key)?.version)) return;
     member.keys = distinct([...member.keys, ...keys]);
-    throw new MinikeyError("CONFLICT", "the keys were changed by others at the same time");
+    throw new TornRun();
   }
 }

@@ -37,6 +37,7 @@ import {
 } from "./queued-transaction.js";
 import { RoundGathering } from "./round-gathering.js";
 import type { Delivered, Shipping } from "./shipping.js";
+import { TornRun } from "./torn-reads.js";
 import { type Bundle, type RoundHost, TransactionRound, type Verdict } from "./transaction-round.js";
 
 export interface QueueHost extends Omit<RoundHost, "isAwaited"> {
@@ -50,6 +51,8 @@ interface Queued extends QueuedTransaction {
   isAnswered: boolean;
   /** It has had its wait for clients, or needed none. */
   wasReady: boolean;
+  /** Times that others were faster. */
+  conflicts: number;
   /** Of a round with it. Halved when one has failed, perhaps for the sake of somebody else. */
   membersMax: number;
   /** When it came, or when one that it waits for was committed last. */
@@ -122,6 +125,7 @@ export class TransactionQueue implements TurnWork {
       mode: "local",
       isHeavy: false,
       isDear: false,
+      wasTorn: false,
       reply: null,
       isRunning: false,
       isAnswered: false,
@@ -374,6 +378,10 @@ export class TransactionQueue implements TurnWork {
 
   /** Nothing was carried out. */
   #onError(members: readonly Queued[], error: MinikeyError, release: () => void): void {
+    if (error instanceof TornRun) {
+      this.#onTorn(members[0], release);
+      return;
+    }
     for (const member of members) member.refusal = error;
     if (error.code === "CONFLICT") {
       for (const member of members) member.membersMax = Math.ceil(members.length / PARTS_AFTER_LOCK);
@@ -385,6 +393,13 @@ export class TransactionQueue implements TurnWork {
       member.membersMax = Math.ceil(members.length / 2);
       member.mode = "read";
     }
+    release();
+  }
+
+  #onTorn(member: Queued, release: () => void): void {
+    member.wasTorn = true;
+    member.mode = "read";
+    member.sinceMs = this.#host.clock.monotonicMs();
     release();
   }
 

@@ -43,7 +43,7 @@ const SINGLE_FETCHES = 4;
 const FETCHED_PAGES_MAX = 8192;
 /**
  * A run begins anew after each fetch. So after this many, each fetched page that is read earns the *credit* for some more, also of
- * the next collections. What is fetched in vain stays within twice of what is needed.
+ * the next collections. At most twice as many pages are fetched in vain as are needed.
  */
 const FETCHES_WITHOUT_CREDIT = 16;
 const CREDIT_A_PAGE = 3;
@@ -173,7 +173,7 @@ export class TransactionSource implements DraftSource {
 
   /**
    * Fetches a page that was not at hand, and others with it when its collection, or one after the other of `keys`, seems to be read
-   * through. False when one is gone: the collection has changed. Rejects with `MinikeyError`.
+   * through. False when it is gone: the collection has changed. Rejects with `MinikeyError`.
    */
   async fetchPage(key: Key, page: number, keys: readonly Key[]): Promise<boolean> {
     const read = this.#readOf(key);
@@ -214,13 +214,14 @@ export class TransactionSource implements DraftSource {
     if (reply instanceof MinikeyError) throw reply;
     if (!Array.isArray(reply) || reply.length === 0) throw malformedAnswer();
     for (const [i, node] of (reply as readonly Reply[]).entries()) {
-      if (!(node instanceof Slice)) return false;
+      if (!(node instanceof Slice)) continue;
       read.pages.set(wanted[i], node);
       read.unused.add(wanted[i]);
       this.#credit -= 1;
       this.sizeBytes += node.end - node.start;
     }
-    return true;
+    // The others may never be needed.
+    return read.pages.has(wanted[0]);
   }
 }
 

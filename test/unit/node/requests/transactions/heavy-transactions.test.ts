@@ -7,7 +7,7 @@ import type { SimClusterOptions } from "../../../../../sim/cluster/cluster-optio
 import { loadLua, SCRIPT_CLOCK } from "../../../../../sim/cluster/node-scripts.js";
 import { NOTHING_WATCHED, transactionWords } from "../../../../../sim/workloads/transfers.js";
 import { Tree, Walk } from "../../../../../src/collections/tree.js";
-import { DoubleReply } from "../../../../../src/commands/reply.js";
+import { DoubleReply, type Reply } from "../../../../../src/commands/reply.js";
 import type { Run } from "../../../../../src/commands/types.js";
 import type { MinikeyError } from "../../../../../src/core/errors.js";
 import { listOf } from "../../../../../src/core/lists.js";
@@ -317,6 +317,7 @@ test("such a node fetches many collections in a few rounds, and little of those 
   const elements = MEMBERS.slice(0, 1_500);
   for (const key of keys) await ask(cluster, cluster.nodes[0], ["RPUSH", key, ...elements]);
   const fetches = t.mock.method(TransactionSource.prototype, "fetchPage").mock;
+  const runPages = KV_PAGES.run ?? assert.fail();
   const pages = t.mock.method(KV_PAGES as { run: Run }, "run").mock;
   const fetchedFor = async (wordsOf: (key: string) => Words, reply: unknown) => {
     for (const mock of [fetches, pages]) mock.resetCalls();
@@ -332,6 +333,14 @@ test("such a node fetches many collections in a few rounds, and little of those 
   assert.ok(whole.rounds > 0 && whole.rounds <= 25, `${whole.rounds} rounds`);
   const last = await fetchedFor((key) => ["LINDEX", key, "-1"], elements.at(-1));
   assert.ok(last.pages > 0 && last.pages <= 3 * keys.length, `${last.pages} of ${whole.pages} pages`);
+
+  // As if others had written to the far ends of the lists.
+  pages.mockImplementation((view, args) =>
+    (runPages(view, args) as Reply[]).map((page, i) => (i === 0 ? page : null)),
+  );
+  await fetchedFor((key) => ["LINDEX", key, "0"], elements[0]);
+  const outcomes = await Promise.all(fetches.calls.map(({ result }) => result ?? assert.fail()));
+  assert.deepEqual(new Set(outcomes), new Set([true]), "a page that is gone and not needed is no conflict");
 });
 
 test("a read shows the moment at which it began, and neither begins again nor locks when its keys are written", async (t) => {

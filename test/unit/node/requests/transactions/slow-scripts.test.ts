@@ -7,7 +7,9 @@ import { loadLua } from "../../../../../sim/cluster/node-scripts.js";
 import { RedisConnections } from "../../../../../sim/library/redis-connection.js";
 import { slowed } from "../../../../../sim/workloads/scripts/slowed.js";
 import { StagedView } from "../../../../../src/commands/transactions/staged-view.js";
+import { MinikeyError } from "../../../../../src/core/errors.js";
 import { listOf } from "../../../../../src/core/lists.js";
+import { CommandTransaction } from "../../../../../src/node/requests/transactions/command-transaction.js";
 import { TransactionCommits } from "../../../../../src/node/requests/transactions/transaction-commits.js";
 import { TransactionSource } from "../../../../../src/node/requests/transactions/transaction-source.js";
 import { LuaEngine } from "../../../../../src/scripts/engine.js";
@@ -136,6 +138,31 @@ test("one that loops on a state that never was begins again, and on one that was
   const beganMs = cluster.world.nowMs;
   assert.deepEqual(await outcomeOf(cluster, "it ends", send(cluster, node, [["EVAL", long, "0"]])), ["done"]);
   assert.deepEqual([cluster.world.nowMs - beganMs > 2_000, begun.callCount()], [true, 1]);
+});
+
+test("to begin again so costs a script none of its tries", async () => {
+  const cluster = await busyCluster(20);
+  const [node, other] = cluster.nodes;
+  const get = (key: string) => `redis.call('GET', '${key}')`;
+  const script = `${get(A)} for _ = 1, 3e5 do end ${get(B)} for _ = 1, 6e6 do end ${get("third")} return 'done'`;
+  let answers: unknown[] = [];
+  const sent = send(cluster, node, [["EVAL", script, "0"]]).then((all) => (answers = all));
+  while (answers.length === 0) {
+    await ask(cluster, other, ["INCR", A]);
+    await pass(cluster, 500);
+  }
+  assert.deepEqual(await sent, ["done"]);
+});
+
+test("nor does one fail because its keys cannot be compared for a while", async (t) => {
+  const cluster = await busyCluster(20);
+  const steps = t.mock.method(LuaEngine.prototype, "step").mock;
+  const script = `for _ = 1, 3e5 do end redis.call('GET', '${A}') for _ = 1, 2e6 do end return 'done'`;
+  const sent = send(cluster, cluster.nodes[0], [["EVAL", script, "0"]]);
+  await until(cluster, "it has begun", () => steps.callCount() > 0);
+  const reads = t.mock.method(CommandTransaction.prototype, "readTogether").mock;
+  reads.mockImplementationOnce(() => Promise.reject(new MinikeyError("NO_QUORUM", "no majority")));
+  assert.deepEqual(await outcomeOf(cluster, "it ends", sent), ["done"]);
 });
 
 /** Sends the commands, and closes the connection when they have arrived. */
