@@ -153,9 +153,9 @@ describe("without process.execve", () => {
   });
 });
 
-it("a failed node keeps its status when its program has been removed", async (t) => {
-  const preload = `process.execPath = "/nowhere/node"; ${failLog(LATER_TURN)}`;
-  assert.deepEqual(await endByDisk(t, preload), { code: 1, signal: null });
+it("a failed node does not abort when its program has been removed", { skip: noExecve }, async (t) => {
+  const preload = `process.execPath = "/nowhere/node"; ${DEAD_DISK}`;
+  assert.deepEqual(await endByDisk(t, preload), { code: null, signal: "SIGKILL" });
 });
 
 const namespaces = findNamespaces();

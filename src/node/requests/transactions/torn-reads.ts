@@ -22,7 +22,7 @@ export class TornReads {
   readonly #clock: Pick<Clock, "monotonicMs">;
   readonly #source: TransactionSource;
   readonly #member: QueuedTransaction;
-  /** So many of the keys that were read are known to be of one moment. */
+  /** So many of the keys that were read were read together, or have had their comparison. */
   #togetherCount: number;
   #readCount = 0;
   #readAtMs = 0;
@@ -44,12 +44,9 @@ export class TornReads {
     const member = this.#member;
     const keys = [...entries.keys()];
     const current = await member.transaction.readTogether(keys, entries).catch(asReply);
-    if (current instanceof MinikeyError) {
-      // The partitions may be back when the script ends, and decide then.
-      this.#readAtMs = this.#clock.monotonicMs();
-      return;
-    }
     this.#togetherCount = keys.length;
+    // They are compared when the script ends. Further tries would use up its time.
+    if (current instanceof MinikeyError) return;
     if (keys.every((key) => current.get(key)?.version === entries.get(key)?.version)) return;
     member.keys = distinct([...member.keys, ...keys]);
     throw new TornRun();

@@ -399,7 +399,8 @@ export class TransactionQueue implements TurnWork {
   #onTorn(member: Queued, release: () => void): void {
     member.wasTorn = true;
     member.mode = "read";
-    member.sinceMs = this.#host.clock.monotonicMs();
+    // Its run counts as no wait, neither for it nor for those behind it.
+    this.#moved.add(member);
     release();
   }
 

@@ -43,7 +43,7 @@ const SINGLE_FETCHES = 4;
 const FETCHED_PAGES_MAX = 8192;
 /**
  * A run begins anew after each fetch. So after this many, each fetched page that is read earns the *credit* for some more, also of
- * the next collections. At most twice as many pages are fetched in vain as are needed.
+ * the next collections. For that at most twice as many pages are fetched in vain as are needed.
  */
 const FETCHES_WITHOUT_CREDIT = 16;
 const CREDIT_A_PAGE = 3;

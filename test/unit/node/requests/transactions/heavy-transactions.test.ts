@@ -339,6 +339,7 @@ test("such a node fetches many collections in a few rounds, and little of those 
     (runPages(view, args) as Reply[]).map((page, i) => (i === 0 ? page : null)),
   );
   await fetchedFor((key) => ["LINDEX", key, "0"], elements[0]);
+  assert.ok(pages.calls.some(({ result }) => (result as Reply[]).includes(null)));
   const outcomes = await Promise.all(fetches.calls.map(({ result }) => result ?? assert.fail()));
   assert.deepEqual(new Set(outcomes), new Set([true]), "a page that is gone and not needed is no conflict");
 });

@@ -154,6 +154,24 @@ test("to begin again so costs a script none of its tries", async () => {
   assert.deepEqual(await sent, ["done"]);
 });
 
+test("nor the scripts behind it their time, however late that is", async () => {
+  const cluster = await busyCluster(20);
+  const [node, other] = cluster.nodes;
+  const script = `for _ = 1, 7e6 do end redis.call('GET', '${A}') for _ = 1, 1e6 do end return 'done'`;
+  let answers: unknown[] = [];
+  const sent = send(cluster, node, [
+    ["EVAL", script, "0"],
+    ["EVAL", "return 2", "0"],
+  ]).then((all) => (answers = all));
+  const beganMs = cluster.world.nowMs;
+  while (answers.length === 0) {
+    await ask(cluster, other, ["INCR", A]);
+    await pass(cluster, 500);
+  }
+  assert.deepEqual(await sent, ["done", 2]);
+  assert.ok(cluster.world.nowMs - beganMs > 20_000, "it has run twice");
+});
+
 test("nor does one fail because its keys cannot be compared for a while", async (t) => {
   const cluster = await busyCluster(20);
   const steps = t.mock.method(LuaEngine.prototype, "step").mock;
@@ -163,6 +181,7 @@ test("nor does one fail because its keys cannot be compared for a while", async 
   const reads = t.mock.method(CommandTransaction.prototype, "readTogether").mock;
   reads.mockImplementationOnce(() => Promise.reject(new MinikeyError("NO_QUORUM", "no majority")));
   assert.deepEqual(await outcomeOf(cluster, "it ends", sent), ["done"]);
+  assert.equal(reads.callCount(), 2, "they are compared again only at its end");
 });
 
 /** Sends the commands, and closes the connection when they have arrived. */
