@@ -184,21 +184,19 @@ export class SimDisk implements Disk {
   }
 
   removeTree(directory: string): Promise<void> {
+    const isWithin = (path: string) => path === directory || path.startsWith(`${directory}/`);
     return this.#run(`remove tree ${directory}`, (ending) => {
-      for (const path of this.paths()) {
-        if (!path.startsWith(`${directory}/`) && path !== directory) continue;
+      for (const path of this.paths().filter(isWithin)) {
         if (ending !== "done" && this.#chance() < 0.5) continue;
         this.#changeName({ directory: directoryOf(path), kind: "unlink", path });
       }
+      if (ending === "done") this.#settleNames(isWithin);
     });
   }
 
   syncDirectory(directory: string): Promise<void> {
     return this.#run(`sync directory ${directory}`, (ending) => {
-      if (ending !== "done") return;
-      const due = this.#pendingNames.filter((change) => change.directory === directory);
-      this.#pendingNames = this.#pendingNames.filter((change) => change.directory !== directory);
-      for (const change of due) applyName(this.#durableNames, change);
+      if (ending === "done") this.#settleNames((other) => other === directory);
     });
   }
 
@@ -279,6 +277,12 @@ export class SimDisk implements Disk {
   #changeName(change: NameChange): void {
     applyName(this.#names, change);
     this.#pendingNames.push(change);
+  }
+
+  #settleNames(isSynced: (directory: string) => boolean): void {
+    const due = this.#pendingNames.filter(({ directory }) => isSynced(directory));
+    this.#pendingNames = this.#pendingNames.filter(({ directory }) => !isSynced(directory));
+    for (const change of due) applyName(this.#durableNames, change);
   }
 
   #change(inode: Inode, change: Change): void {

@@ -26,7 +26,7 @@ export interface Disk {
   rename(from: string, to: string): Promise<void>;
   remove(path: string): Promise<void>;
   /**
-   * Removes all that `list` shows of a directory. The directory itself may stay: a disk may be mounted there. A symbolic
+   * Removes all that `list` shows of a directory, durably. The directory itself may stay: a disk may be mounted there. A symbolic
    * link rejects with `ENOTDIR`: what it leads to may be another's.
    */
   removeTree(directory: string): Promise<void>;
