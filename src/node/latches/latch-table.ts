@@ -10,12 +10,13 @@ interface Request {
   readonly node: NodeId;
   readonly id: number;
   readonly keys: ReadonlySet<Key>;
+  readonly lengthMs: number;
   /** Of one that is granted: it ends by itself. */
   cancelExpiry: CancelTimer | undefined;
 }
 
-/** A node that hangs holds the others up for so long. */
-export const LATCH_MS_MAX = 1_000;
+/** A node that hangs holds the others up for so long, unless it has asked for more. */
+export const LATCH_MS = 1_000;
 
 export class LatchTable {
   readonly #clock: Pick<Clock, "after">;
@@ -29,9 +30,9 @@ export class LatchTable {
     this.#grant = grant;
   }
 
-  request(node: NodeId, id: number, keys: readonly Key[]): void {
+  request(node: NodeId, id: number, keys: readonly Key[], lengthMs = LATCH_MS): void {
     this.release(node, id);
-    const request: Request = { node, id, keys: new Set(keys), cancelExpiry: undefined };
+    const request: Request = { node, id, keys: new Set(keys), lengthMs, cancelExpiry: undefined };
     this.#requests.set(`${node} ${id}`, request);
     for (const key of request.keys) {
       const line = this.#lines.get(key);
@@ -67,8 +68,8 @@ export class LatchTable {
   #grantIfFirst(request: Request, hasWaited: boolean): void {
     if (request.cancelExpiry !== undefined) return;
     for (const key of request.keys) if (this.#lines.get(key)?.[0] !== request) return;
-    const { node, id } = request;
-    request.cancelExpiry = this.#clock.after(LATCH_MS_MAX, () => this.release(node, id));
+    const { node, id, lengthMs } = request;
+    request.cancelExpiry = this.#clock.after(lengthMs, () => this.release(node, id));
     this.#grant(node, id, hasWaited);
   }
 }

@@ -6,7 +6,7 @@
  * asked goes on without one.
  *
  * ```
- *   1 request  id varint, count varint, keys
+ *   1 request  id varint, count varint, keys, [ms that it may last varint]
  *   2 grant    id varint, has waited u8
  *   3 release  id varint
  * ```
@@ -18,7 +18,7 @@ import type { KeyspaceId, NodeId } from "../../core/ids.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Transport } from "../../ports/transport.js";
 import { encodeLatchFrame } from "../protocol/peer-frames.js";
-import { LATCH_MS_MAX, LatchTable } from "./latch-table.js";
+import { LATCH_MS, LatchTable } from "./latch-table.js";
 
 export interface LatchesHost {
   readonly self: NodeId;
@@ -38,8 +38,8 @@ const REQUEST = 1;
 const GRANT = 2;
 const RELEASE = 3;
 
-/** For a grant: longer than one who hangs can have the latch. */
-const WAIT_MS_MAX = 2 * LATCH_MS_MAX;
+/** For a grant, in lengths of a latch: longer than one who hangs can have it. */
+const WAITED_LENGTHS = 2;
 
 /** Of more keys the first count: those that all of a chain want are among them, and a read may do without the rest. */
 export const LATCHED_KEYS_MAX = 256;
@@ -67,13 +67,13 @@ export class Latches {
     });
   }
 
-  /** Calls `onGranted` once, at the end of a turn. All nodes must know version 7 of the log. */
-  acquire(keys: readonly Key[], onGranted: (latch: Latch) => void): void {
+  /** Calls `onGranted` once, at the end of a turn. `lengthMs`: a whole number. All nodes must know version 7 of the log. */
+  acquire(keys: readonly Key[], onGranted: (latch: Latch) => void, lengthMs = LATCH_MS): void {
     const { clock, self } = this.#host;
     const keeper = this.#host.keeper() ?? self;
     this.#lastId += 1;
     const id = this.#lastId;
-    const cancel = clock.after(WAIT_MS_MAX, () => go(true));
+    const cancel = clock.after(WAITED_LENGTHS * lengthMs, () => go(true));
     const go = (hasWaited: boolean): void => {
       cancel();
       this.#waiting.delete(id);
@@ -83,6 +83,7 @@ export class Latches {
     const isSent = this.#send(keeper, REQUEST, id, (writer) => {
       writer.varint(keys.length);
       for (const key of keys) writer.latin1(key);
+      if (lengthMs !== LATCH_MS) writer.varint(lengthMs);
     });
     if (!isSent) go(false);
   }
@@ -92,13 +93,10 @@ export class Latches {
     const reader = new ByteReader(body, "latch", "PROTOCOL");
     const type = reader.u8();
     const id = reader.varint();
-    if (type === REQUEST)
-      this.#table.request(
-        from,
-        id,
-        reader.list(() => reader.latin1()),
-      );
-    else if (type === GRANT) this.#waiting.get(id)?.go(reader.u8() === 1);
+    if (type === REQUEST) {
+      const keys = reader.list(() => reader.latin1());
+      this.#table.request(from, id, keys, reader.remaining > 0 ? reader.varint() : LATCH_MS);
+    } else if (type === GRANT) this.#waiting.get(id)?.go(reader.u8() === 1);
     else if (type === RELEASE) this.#table.release(from, id);
     else throw reader.error(`type ${type}`);
   }

@@ -4,7 +4,7 @@ import type { PortableRun } from "../../../commands/script-runner.js";
 import type { NodeId } from "../../../core/ids.js";
 import type { Clock } from "../../../ports/clock.js";
 import type { Transport } from "../../../ports/transport.js";
-import { LATCH_MS_MAX } from "../../latches/latch-table.js";
+import { LATCH_MS } from "../../latches/latch-table.js";
 import { encodeShipmentFrame } from "../../protocol/peer-frames.js";
 import { refusalError } from "../../protocol/refusal.js";
 import { type Answer, encodeRequest, packCargo } from "./frames.js";
@@ -31,7 +31,7 @@ interface Call {
 
 const CALLS_MAX = 256;
 /** A receiver that hangs holds the others up for as long as one that has a latch, unless this is stretched. */
-const ANSWER_MS_MAX = LATCH_MS_MAX;
+const ANSWER_MS_MAX = LATCH_MS;
 /** Beyond so many, all are sent anew. */
 const SENT_SCRIPTS_MAX = 1_024;
 

@@ -2,8 +2,12 @@
 import type { Key } from "../../../core/bytes.js";
 import { pause } from "../../../core/pause.js";
 import type { Clock } from "../../../ports/clock.js";
-import type { Route } from "../../cluster/router.js";
+import { groupIn, type Route } from "../../cluster/router.js";
+import { LATCH_MS } from "../../latches/latch-table.js";
 import type { Latch, Latches } from "../../latches/latches.js";
+import type { Requests } from "../requests.js";
+import type { CommitPace } from "./commit-pace.js";
+import type { Part } from "./transaction-parts.js";
 
 /** The keys that begin with any of these. None begins with another. */
 export type Prefixes = readonly Key[];
@@ -41,16 +45,38 @@ function commonStart(a: Key, b: Key): Key {
 }
 
 /**
+ * Whether a guard is in the way of one of these writes, as far as this node knows. Every partition has every guard, so any replica
+ * here speaks for those that are elsewhere.
+ */
+export function meetsGuard(
+  parts: readonly Part[],
+  { keyspace }: Route,
+  requests: Pick<Requests, "replica">,
+): boolean {
+  let standIn: ReturnType<Requests["replica"]>;
+  for (let i = 0; i < keyspace.partitions && standIn === undefined; i += 1)
+    standIn = requests.replica(groupIn(keyspace, i));
+  return parts.some(({ group, writes }) => {
+    const transactions = (requests.replica(group) ?? standIn)?.machine.transactions;
+    return (
+      transactions?.hasGuards === true && writes.some(({ key }) => transactions.guardOf(key) !== undefined)
+    );
+  });
+}
+
+/**
  * The guards of one keyspace, one after the other. Behind each the next waits for as long as it has taken: without a pause
  * they would keep writes out for good.
  */
 export class GuardTurns {
   readonly #clock: Clock;
   readonly #latches: Pick<Latches, "acquire">;
+  readonly #pace: Pick<CommitPace, "stretch">;
   /** Behind this node's last guard, which may have outlasted its latch. */
   #restEndMs = 0;
 
-  constructor(clock: Clock, latches: Pick<Latches, "acquire">) {
+  constructor(clock: Clock, latches: Pick<Latches, "acquire">, pace: Pick<CommitPace, "stretch">) {
+    this.#pace = pace;
     this.#clock = clock;
     this.#latches = latches;
   }
@@ -62,7 +88,7 @@ export class GuardTurns {
     if (leftMs > 0) await pause(clock, leftMs);
     const latch = await new Promise<Latch>((resolve) => {
       // Those of keys have a space in their names.
-      this.#latches.acquire([`${keyspace.id}`], resolve);
+      this.#latches.acquire([`${keyspace.id}`], resolve, Math.round(LATCH_MS * this.#pace.stretch));
     });
     const sinceMs = clock.monotonicMs();
     return () => {

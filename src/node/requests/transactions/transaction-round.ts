@@ -10,10 +10,11 @@ import { StagedView } from "../../../commands/transactions/staged-view.js";
 import type { Key } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";
 import { joined } from "../../../core/lists.js";
+import { pauseUntil } from "../../../core/pause.js";
 import { writesTimeoutMs } from "../request-clock.js";
 import { ClaimSet } from "./claims.js";
 import { connected, groupedBy } from "./connected.js";
-import { type GuardTurns, joinPrefixes, NO_PREFIXES, type Prefixes } from "./guards.js";
+import { type GuardTurns, joinPrefixes, meetsGuard, NO_PREFIXES, type Prefixes } from "./guards.js";
 import { runLong } from "./long-transaction.js";
 import type { OrphanHost } from "./orphaned-scripts.js";
 import { keysOfAll, type QueuedTransaction, type ReadMode } from "./queued-transaction.js";
@@ -44,6 +45,7 @@ const ROUND_BYTES = 1024 * 1024;
 const ROUND_MS = 100;
 /** Or spent so much of a request's time on it, waiting included. */
 const FETCHING_SHARE = 0.2;
+const GUARD_POLL_MS = 2;
 
 /** The transactions that have run, and what comes of them. */
 interface Outcome<T> {
@@ -178,11 +180,22 @@ export class TransactionRound<T extends QueuedTransaction> {
   async #end({ ran, parts }: Outcome<T>, first: readonly Key[], hold: Hold | undefined): Promise<Verdict> {
     if (ran.length === 0) return { done: 0 };
     if (hold?.guarded !== undefined) return await this.#commitGuarded(ran, parts, hold);
-    if (hasWrites(parts)) return await this.#commit(ran, parts, hold);
+    if (hasWrites(parts)) return await this.#commitUnguarded(ran, parts, hold);
     const together = new Set(first);
     if (keysOfAll(ran).every((key) => together.has(key))) return { done: ran.length };
     // A read would wait for the locks.
     return hold === undefined ? await this.#confirm(ran) : await this.#commit(ran, parts, hold);
+  }
+
+  /**
+   * A guard would refuse it, locks or not, and the next try might meet the next guard. So it waits for the pause between the two. But
+   * only for a few commits' time: the guard's listing may be waiting for its locks.
+   */
+  async #commitUnguarded(members: readonly T[], parts: readonly Part[], hold?: Hold): Promise<Verdict> {
+    const { clock, commits, requests } = this.#host;
+    const isClear = () => !meetsGuard(parts, this.#stage.source.route, requests);
+    if (!isClear()) await pauseUntil(clock, isClear, GUARD_POLL_MS, commits.pace.pauseMsMax);
+    return await this.#commit(members, parts, hold);
   }
 
   /** Every partition votes, also when nothing is written: each says that its guard has lasted. */

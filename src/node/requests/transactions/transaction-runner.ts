@@ -178,7 +178,10 @@ export class TransactionRunner {
     const known = this.#queues.get(numberOf(keyspace));
     if (known !== undefined) return known;
     const host = this.#queueHost;
-    const queue = new TransactionQueue({ ...host, guardTurns: new GuardTurns(this.#clock, host.latches) });
+    const queue = new TransactionQueue({
+      ...host,
+      guardTurns: new GuardTurns(this.#clock, host.latches, this.commits.pace),
+    });
     this.#queues.set(numberOf(keyspace), queue);
     return queue;
   }

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { nodeId } from "../../../../src/core/ids.js";
-import { LATCH_MS_MAX, LatchTable } from "../../../../src/node/latches/latch-table.js";
+import { LATCH_MS, LatchTable } from "../../../../src/node/latches/latch-table.js";
 import { HandClock } from "../../../support/hand-clock.js";
 
 const [N1, N2] = [nodeId("n1"), nodeId("n2")];
@@ -35,6 +35,18 @@ test("a latch ends when its node is gone, or has had it for too long", () => {
   table.request(N2, 2, ["a"]);
   table.releaseAllOf(N1);
   assert.deepEqual(granted.splice(0), ["n1 1", "n2 1 waited"]);
-  clock.advance(LATCH_MS_MAX);
+  clock.advance(LATCH_MS);
   assert.deepEqual(granted, ["n2 2 waited"]);
+});
+
+test("a latch lasts for as long as was asked for, from its grant", () => {
+  const { clock, table, granted } = newTable();
+  table.request(N1, 1, ["a"]);
+  table.request(N2, 1, ["a"], 3 * LATCH_MS);
+  table.request(N1, 2, ["a"]);
+  clock.advance(LATCH_MS);
+  clock.advance(3 * LATCH_MS - 1);
+  assert.deepEqual(granted.splice(0), ["n1 1", "n2 1 waited"]);
+  clock.advance(1);
+  assert.deepEqual(granted, ["n1 2 waited"]);
 });

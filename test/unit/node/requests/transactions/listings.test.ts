@@ -1,6 +1,6 @@
 /** Commands about all keys inside scripts and transactions: what they show, and whom their guards hold up. */
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { type TestContext, test } from "node:test";
 import { newContext } from "../../../../../sim/cluster/client.js";
 import type { SimCluster, SimNode } from "../../../../../sim/cluster/cluster.js";
 import type { SimClusterOptions } from "../../../../../sim/cluster/cluster-options.js";
@@ -14,6 +14,7 @@ import { MinikeyError } from "../../../../../src/core/errors.js";
 import { Coordinator } from "../../../../../src/node/requests/coordinator.js";
 import { groupOfKey } from "../../../../../src/node/requests/reads/local-reads.js";
 import { SnapshotReads } from "../../../../../src/node/requests/reads/snapshot-reads.js";
+import { CommitPace } from "../../../../../src/node/requests/transactions/commit-pace.js";
 import { TransactionCommits } from "../../../../../src/node/requests/transactions/transaction-commits.js";
 import { TransactionStage } from "../../../../../src/node/requests/transactions/transaction-stage.js";
 import { ask, keysApart, neverByChance, outcomeOf, pass, startedCluster, until } from "../../scenario.js";
@@ -238,8 +239,8 @@ test("a script lists by patterns that it finds on its way, whatever their prefix
   assert.equal(await send("EVAL", script, "0", "user:1:*", "user:2:*", "session:*", "*:a"), 5);
 });
 
-test("while keys are listed, writes under the prefix wait, and reads of them and other writes do not", async (t) => {
-  const { cluster, sim } = await filled(["a:1"]);
+/** Guards the keys that begin with `a:`, and does not end before `goOn` is called. */
+async function stalledListing(t: TestContext, cluster: SimCluster, sim: SimNode) {
   let goOn: (() => void) | undefined;
   t.mock.method(
     Coordinator.prototype,
@@ -253,6 +254,12 @@ test("while keys are listed, writes under the prefix wait, and reads of them and
   );
   const listing = begin(cluster, sim, multi(["KEYS", "a:*"]));
   await until(cluster, "the keys are listed", () => goOn !== undefined);
+  return { listing, goOn: () => goOn?.() };
+}
+
+test("while keys are listed, writes under the prefix wait, and reads of them and other writes do not", async (t) => {
+  const { cluster, sim } = await filled(["a:1"]);
+  const { listing, goOn } = await stalledListing(t, cluster, sim);
   const other = cluster.nodes[1];
   const waiting = [
     ["SET", "a:2", "1"],
@@ -273,12 +280,29 @@ test("while keys are listed, writes under the prefix wait, and reads of them and
       ["1", "OK", ["a:1"]],
     ],
   );
-  goOn?.();
+  goOn();
   await until(cluster, "all are answered", () => waiting.every((one) => "answer" in one));
   assert.deepEqual(
     [listing, ...waiting].map(({ answer }) => answer),
     [[["a:1"]], "OK", 1, "OK"],
   );
+});
+
+test("a script waits for the end of a guard, also where only the replicas of other partitions show it", async (t) => {
+  const { cluster, sim } = await filled(["a:1"], { nodes: 3, replicas: 1, partitions: 16 });
+  const { goOn } = await stalledListing(t, cluster, sim);
+  t.mock.getter(CommitPace.prototype, "pauseMsMax", () => 1_000);
+  const commits = t.mock.method(TransactionCommits.prototype, "commitAtOnce").mock;
+  const connections = new RedisConnections(cluster);
+  connections.heal();
+  const increment = ["EVAL", "return redis.call('INCR', KEYS[1])", "1"];
+  const replies = cluster.nodes.map((asked) =>
+    connections.open(asked).send([...increment, `a:{tag}${asked.id}`], 60_000),
+  );
+  await pass(cluster, 300);
+  assert.equal(commits.callCount(), 1, "only the node with the replica tries, and only at first");
+  goOn();
+  assert.deepEqual(await outcomeOf(cluster, "all are answered", Promise.all(replies)), [1, 1, 1]);
 });
 
 test("scripts that come together and count keys before they add one share a guard, and admit no one too many", async (t) => {

@@ -28,6 +28,8 @@ const setMany: Client = (connection, anyKey) =>
 const setOne: Client = (connection, anyKey) => connection.send(["SET", anyKey(), "1"], PATIENCE_MS);
 const getMany: Client = async (connection, anyKey) =>
   okIfList(await connection.send(["MGET", ...listOf(4, anyKey)], PATIENCE_MS));
+const listAll: Client = async (connection) =>
+  okIfList(await connection.send(["EVAL", "return redis.call('KEYS', 'account*')", "0"], PATIENCE_MS));
 const readAll: Client = async (connection) => {
   const commands = [["MULTI"], ...KEYS.map((key) => ["GET", key]), ["EXEC"]];
   return okIfList((await Promise.all(commands.map((words) => connection.send(words, PATIENCE_MS)))).at(-1));
@@ -85,6 +87,11 @@ for (const [what, options, diskMs, clients] of [
     assert(meanMs < 1_000, `${meanMs} ms of simulated time in the mean`);
   });
 }
+
+test("scripts of three nodes whose disks take up to 250 ms take turns with those that list their keys in a loop", async () => {
+  const { errors } = await contend({}, 250, [transfer, listAll]);
+  assert.deepEqual(errors, []);
+});
 
 test("a round that has its latch waits for none of the same name when its read has to lock", async (t) => {
   const latches = t.mock.method(Latches.prototype, "acquire").mock;
