@@ -6,7 +6,7 @@ import { existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { promisify } from "node:util";
-import type { EmbeddedNode, StartNodeOptions } from "../../../src/client/index.js";
+import type { EmbeddedNode, MinikeyError, StartNodeOptions } from "../../../src/client/index.js";
 import { AuthorityFiles } from "../../support/certificate-files.js";
 import { startNode } from "../../support/library.js";
 import { makeTempDir } from "../../support/temp-dir.js";
@@ -142,6 +142,34 @@ test("stop() ends a slow script, also one that other calls wait behind", async (
   });
   await Promise.all([script, db.command("FLUSHALL"), node.stop()]);
 });
+
+const PUSH = "for i = 1, 200000 do end return redis.call('RPUSH', 'list', 'x')";
+const BACKLOGS: Readonly<Record<string, readonly (readonly string[])[]>> = {
+  scripts: [["EVAL", PUSH, "0"]],
+  "commands that wait for each other": [["MSET", "a", "1", "b", "2"], ["DBSIZE"], ["EVAL", PUSH, "0"]],
+};
+
+for (const [what, commands] of Object.entries(BACKLOGS)) {
+  test(`stop() answers or refuses every call of a long backlog of ${what}`, async (t) => {
+    const dataDir = makeTempDir(t);
+    const node = await start(t, { dataDir, partitions: 4 });
+    const db = node.client();
+    const calls = Array.from({ length: 30_000 }, (_, i) => commands[i % commands.length]);
+    const ends: string[] = [];
+    for (const words of calls) {
+      db.command(...words).then(
+        () => ends.push(words[0]),
+        (error: MinikeyError) => ends.push(error.code),
+      );
+    }
+    await node.stop();
+    assert.equal(ends.length, calls.length);
+    const count = (end: string) => ends.filter((other) => other === end).length;
+    const pushed = count("EVAL");
+    const length = Number(await (await start(t, { dataDir })).client().command("LLEN", "list"));
+    assert(length >= pushed && length <= pushed + count("OUTCOME_UNKNOWN"), `${length} of ${pushed}`);
+  });
+}
 
 test("a listener of a node that is alone hears nothing once its client is closed", async (t) => {
   const node = await start(t);

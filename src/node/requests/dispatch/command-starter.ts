@@ -12,9 +12,9 @@ import { copyArgs } from "../../../commands/types.js";
 import { pooledCopy } from "../../../core/bytes.js";
 import type { Clock } from "../../../ports/clock.js";
 import { groupIn, type Route, type Router } from "../../cluster/router.js";
-import { ContextOrder, type SlotsKind } from "../../protocol/context-order.js";
+import { type CommandKind, ContextOrder, type SlotsKind } from "../../protocol/context-order.js";
 import { answer } from "../../protocol/pending.js";
-import { asReply, refusalError } from "../../protocol/refusal.js";
+import { asReply, nodeStopping, refusalError } from "../../protocol/refusal.js";
 import type { Coordinator } from "../coordinator.js";
 import type { Done } from "../gather.js";
 import { groupOfKey } from "../reads/local-reads.js";
@@ -96,10 +96,21 @@ export class CommandStarter implements ReadStarter {
 
   /** A command that was kept, by the map of now. */
   startLater(kept: PlacedCommand): void {
+    if (this.#refuseIfClosed(kept, kept.kind)) return;
     const command = this.#placeAnew(kept);
     if (command === undefined) return;
     if (command.kind !== kept.kind) command.context.order?.change(kept.kind, command.kind);
     this.start(command);
+  }
+
+  /**
+   * Whoever carries a command out may need a turn or more to refuse it, and a node that stops has too few left for a long pipeline.
+   * `kind`: as its context counts it.
+   */
+  #refuseIfClosed({ sink, context }: PlacedCommand, kind: CommandKind): boolean {
+    const { isClosed } = this.#requests;
+    if (isClosed) answer(sink, context, kind, nodeStopping());
+    return isClosed;
   }
 
   /** Undefined when that has answered it. */
@@ -267,7 +278,7 @@ export class CommandStarter implements ReadStarter {
 
   /** A command that was kept, and counts as a script (script-company.ts). */
   startAsScript(command: PlacedCommand): void {
-    this.#startScript(this.window.enter(command));
+    if (!this.#refuseIfClosed(command, "script")) this.#startScript(this.window.enter(command));
   }
 
   /** All that came before it is answered, but for other scripts. */

@@ -19,7 +19,7 @@ import { MinikeyError } from "../../../core/errors.js";
 import type { NodeId } from "../../../core/ids.js";
 import { LATCHED_KEYS_MAX, type Latch, type Latches, latchNames } from "../../latches/latches.js";
 import type { OverrunKeys } from "../../latches/overrun-keys.js";
-import { asReply } from "../../protocol/refusal.js";
+import { asReply, nodeStopping } from "../../protocol/refusal.js";
 import type { Homes } from "../../replication/homes.js";
 import { groupOfKey } from "../reads/local-reads.js";
 import { lockedTimeoutMs } from "../request-clock.js";
@@ -158,6 +158,11 @@ export class TransactionQueue implements TurnWork {
   }
 
   #beginRounds(grant: Grant | undefined): void {
+    if (this.#host.requests.isClosed) {
+      grant?.latch.release();
+      this.#refuseWaiting();
+      return;
+    }
     const awaited = new ClaimSet();
     const ready = this.#takeReady(awaited);
     if (this.#waitsForClients(ready, grant)) return;
@@ -179,6 +184,13 @@ export class TransactionQueue implements TurnWork {
       for (const bundle of bundles) this.#follow(bundle, undefined);
       if (members.some(({ isRunning }) => !isRunning)) this.#wake();
     }
+  }
+
+  /** The node stops. Rounds would refuse them one by one, in more turns than it has left. */
+  #refuseWaiting(): void {
+    const waiting = this.#queued.filter(({ isRunning, isAnswered }) => !isRunning && !isAnswered);
+    this.#queued = this.#queued.filter(({ isRunning }) => isRunning);
+    for (const queued of waiting) this.#answer(queued, nodeStopping());
   }
 
   /** Who had the latch before has written what a replica here may not have yet, unless it leads. */
