@@ -437,9 +437,11 @@ export function testClient(name: string, open: (t: TestContext) => Promise<Clien
       assert.equal(await other.get("k"), "theirs");
       assert.equal(await client.get("k"), "ours");
     }
-    const missing = client.keyspace("nope");
-    t.after(() => missing.close());
-    await assert.rejects(missing.get("k"), { code: "KEYSPACE_NOT_FOUND" });
+    for (const keyspace of ["nope", Number.NaN, 1.5]) {
+      const missing = client.keyspace(keyspace);
+      t.after(() => missing.close());
+      await assert.rejects(missing.get("k"), { code: "KEYSPACE_NOT_FOUND" });
+    }
   });
 
   testIt("a script runs once, whatever its error says, and what it wrote before stays", async (client) => {

@@ -17,7 +17,8 @@ export function selectNumber(
   number: number,
 ): boolean {
   const keyspace = database.keyspaceByNumber(number);
-  if (keyspace === undefined && (number < 0 || number >= NUMBERS_ALWAYS)) return false;
+  const isAlwaysThere = Number.isInteger(number) && number >= 0 && number < NUMBERS_ALWAYS;
+  if (keyspace === undefined && !isAlwaysThere) return false;
   context.keyspace = keyspace?.id ?? NO_KEYSPACE;
   context.number = number;
   context.unusedNumber = keyspace === undefined ? number : undefined;
