@@ -19,18 +19,19 @@ const CODE_BY_TEXT: readonly (readonly [RegExp, ErrorCode])[] = [
   [/^unknown subcommand/i, "UNKNOWN_COMMAND"],
   [/^wrong number of arguments/i, "WRONG_ARITY"],
   [/^syntax error/i, "SYNTAX"],
-  [/^value is not an integer or out of range/i, "NOT_AN_INTEGER"],
-  [/^value is not a valid float/i, "NOT_A_FLOAT"],
+  [/^value is not an integer or out of range|^hash value is not an integer/i, "NOT_AN_INTEGER"],
+  [/^value is not a valid float|^hash value is not a float/i, "NOT_A_FLOAT"],
   [/^DB index is out of range/i, "KEYSPACE_NOT_FOUND"],
   [/out of range|would overflow|would produce/i, "OUT_OF_RANGE"],
   [/^no such key$|^Path does not exist|operation on a key that doesn't exist$/i, "NOT_FOUND"],
+  [/^The XGROUP subcommand requires the key to exist/, "NOT_FOUND"],
   [/^key already exists/i, "KEY_EXISTS"],
   [/^version is /i, "VERSION_MISMATCH"],
   [/^no (?:such )?keyspace/i, "KEYSPACE_NOT_FOUND"],
   [/^the keyspace .* exists/i, "KEYSPACE_EXISTS"],
   [/^key is empty/i, "KEY_EMPTY"],
   [/^key of .* is larger/i, "KEY_TOO_LARGE"],
-  [/^value of .* is larger/i, "VALUE_TOO_LARGE"],
+  [/^value of .* is larger|^string exceeds maximum allowed size/i, "VALUE_TOO_LARGE"],
 ];
 
 function uniqueWords(): ReadonlyMap<string, ErrorCode> {

@@ -424,6 +424,20 @@ export function testClient(name: string, open: (t: TestContext) => Promise<Clien
     await assert.rejects(client.incr("doc"), { code: "WRONG_TYPE" });
   });
 
+  testIt("what a key's value does not allow is refused under a code that says why", async (client) => {
+    await client.put("full", Buffer.alloc(8 << 20));
+    await assert.rejects(client.append("full", "x"), { code: "VALUE_TOO_LARGE" });
+    await client.command("HSET", "hash", "field", "text");
+    for (const [line, code] of [
+      [`SETRANGE other ${8 << 20} x`, "VALUE_TOO_LARGE"],
+      ["HINCRBY hash field 1", "NOT_AN_INTEGER"],
+      ["HINCRBYFLOAT hash field 1", "NOT_A_FLOAT"],
+      ["XGROUP CREATE none group $", "NOT_FOUND"],
+    ]) {
+      await assert.rejects(client.command(...line.split(" ")), { code }, line);
+    }
+  });
+
   testIt("a keyspace keeps its keys to itself, by name and by number", async (client, t) => {
     await client.ping();
     await client.command("KEYSPACE", "CREATE", "cart");
