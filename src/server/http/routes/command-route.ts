@@ -41,7 +41,7 @@ import {
   queryOf,
 } from "../services.js";
 import { readCommands, type Words } from "./command-words.js";
-import { readContext, writeContext } from "./levels.js";
+import { checkLevel, readContext, writeContext } from "./levels.js";
 
 /** Longer values go by `/kv`. */
 const REQUEST_BYTES_MAX = 1024 * 1024;
@@ -82,6 +82,7 @@ async function answer(
   const keyspace = keyspaceOf(services, request, named);
   const body = await readJsonRequest(exchange, services, ["command", "commands"], REQUEST_BYTES_MAX);
   const { isOne, commands } = readCommands(body);
+  if (!isOne) checkLevel(level);
   for (const words of commands.slice(0, -1)) refuseSetting(words);
   const replies: Reply[] = [];
   const sender: Terms["sender"] = { isInRefusedBlock: false };

@@ -28,6 +28,11 @@ export function writeContext(keyspace: KeyspaceInfo, level: string | undefined):
   return context;
 }
 
+/** Of a request that may both read and write. Throws `BAD_REQUEST` for a word that is a level of neither. */
+export function checkLevel(level: string | undefined): void {
+  if (level !== undefined) oneOf([...new Set([...READ_LEVELS, ...WRITE_LEVELS])], level, "a command");
+}
+
 function oneOf<T extends string>(levels: readonly T[], level: string, what: string): T {
   const known = levels.find((one) => one === level);
   if (known === undefined) {

@@ -43,6 +43,16 @@ describe("POST /command", () => {
     assert.ok(write.order !== undefined && read.order === write.order && read.readLevel === "one");
   });
 
+  it("refuses a request of several commands as a whole for a level that there is not", async (t) => {
+    const { send, database } = await startHarness(t);
+    const before = database.contexts.length;
+    const answer = await send("POST", "/command?consistency=foo", {
+      body: { commands: [["SET", "k", "v"]] },
+    });
+    assert.equal(answer.status, 400);
+    assert.equal(database.contexts.length, before);
+  });
+
   it("flushes all keyspaces at the level that the request names", async (t) => {
     const { send, database } = await startHarness(t);
     const answer = await send("POST", "/command?consistency=all", { body: { command: ["FLUSHALL"] } });
