@@ -7,6 +7,7 @@ import { runInSteps } from "../../../commands/run.js";
 import { TooLongForTurn } from "../../../commands/script-runner.js";
 import { COMMANDS } from "../../../commands/table.js";
 import { type BundledCommand, possibleKeys } from "../../../commands/transactions/bundle.js";
+import { readLong, weightOfRange } from "../../../commands/transactions/long-reads.js";
 import type { StagedView } from "../../../commands/transactions/staged-view.js";
 import { commandsInBundle, runInTransaction } from "../../../commands/transactions/transact.js";
 import type { Args, CommandSpec, EventRecorder, KeyValueView, Slices } from "../../../commands/types.js";
@@ -130,13 +131,15 @@ export class CommandTransaction implements Transaction {
 
   stepsOn(view: StagedView): Work<Reply> | undefined {
     const { spec, args } = this.#asked;
-    const isHeavy = spec.steps !== undefined && weightOn(view, spec, args) > TURN_WEIGHT_MAX;
-    return isHeavy ? this.#steps(view) : undefined;
+    if (spec.steps !== undefined && weightOn(view, spec, args) > TURN_WEIGHT_MAX)
+      return this.#steps(view, runInSteps(spec, view, args));
+    // An `XREAD` over partitions.
+    if (spec.readInSteps !== undefined && weightOfRange(view, spec, args) > TURN_WEIGHT_MAX)
+      return this.#steps(view, readLong(spec, view, args));
+    return undefined;
   }
 
-  *#steps(view: StagedView): Work<Reply> {
-    const { spec, args } = this.#asked;
-    const steps = runInSteps(spec, view, args);
+  *#steps(view: StagedView, steps: Work<Reply>): Work<Reply> {
     this.#lastReply = yield* this.#log?.recordSteps(view, steps) ?? steps;
     return this.#lastReply;
   }

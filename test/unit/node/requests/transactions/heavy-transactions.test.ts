@@ -20,6 +20,7 @@ import {
   unknownOutcome,
 } from "../../../../../src/node/requests/transactions/transaction-commits.js";
 import { TransactionSource } from "../../../../../src/node/requests/transactions/transaction-source.js";
+import { plain } from "../../../../support/commands.js";
 import { listen, replies, send } from "../../connections.js";
 import {
   ask,
@@ -278,6 +279,22 @@ test("so do reads of what is pending, and of many consumers", async (t) => {
     [SIZE, SIZE / 2, 0, 3_001],
   );
   assert.deepEqual(answers[4], [SIZE, "1-0", `${SIZE}-0`, [["c", `${SIZE}`]]]);
+});
+
+test("so does an XREAD over partitions", async (t) => {
+  const cluster = await clusterWithStream();
+  await ask(cluster, cluster.nodes[0], multi(...listOf(SIZE, (i) => ["XADD", B, `${i + 1}-1`, "f", "v"])));
+  await pass(cluster, 5_000);
+  const [streams] = await inSteps(t, cluster, [["XREAD", "STREAMS", NEAR, B, "0", "1-1"]]);
+  const shown = (plain(streams as Reply) as [string, [string][]][]).map(([key, entries]) => [
+    key,
+    entries.length,
+    entries[0][0],
+  ]);
+  assert.deepEqual(shown, [
+    [NEAR, SIZE, "1-0"],
+    [B, SIZE - 1, "2-1"],
+  ]);
 });
 
 test("so do reads of many groups", async (t) => {
