@@ -18,6 +18,7 @@ const VALUE = "v".repeat(VALUE_BYTES);
 const JOB = "j".repeat(10_000);
 const MEGABYTE = Buffer.alloc(1024 * 1024, "v");
 const RANGE_MEMBERS = 1_500;
+const POPPED_JOBS = 1_000;
 const WHOLE_BOARD = ["zrange", "k", "0", "-1", "WITHSCORES"];
 const ITEMS_A_COMMAND = 100;
 const COMMANDS_AT_ONCE = 200;
@@ -47,6 +48,7 @@ const filling =
 
 const fillHash = filling("HSET", (i) => [`field:${i}`, VALUE]);
 const fillQueue = filling("RPUSH", () => [JOB]);
+const fillJobs = filling("RPUSH", (i) => [`job:${i}`]);
 const fillBoard = filling("ZADD", (i) => [`${Math.floor(Math.random() * 1e6)}`, `member:${i}`]);
 const setMegabytes = (client: Redis, count: number) => sendAll(count, (i) => client.set(`${i}`, MEGABYTE));
 
@@ -146,6 +148,12 @@ const LOADS: readonly Load[] = [
     count: 5_000,
     prepare: fillQueue,
     run: (client, count) => client.lpopBuffer("k", count),
+  },
+  {
+    name: "# pipelined `LPOP`s of 1,000 elements",
+    count: 200,
+    prepare: (client, count) => fillJobs(client, count * POPPED_JOBS),
+    run: (client, count) => sendAll(count, () => client.lpopBuffer("k", POPPED_JOBS)),
   },
   {
     name: "`XRANGE` of # entries",

@@ -16,10 +16,15 @@ export const SHORT_ITEMS_MAX = 8_192;
 /** So are fewer that have more bytes: a long list is kept without a copy. */
 const SHORT_BYTES_MAX = 1024 * 1024;
 
-export const shortOrLong = (list: LongList): Reply =>
-  list.length > SHORT_ITEMS_MAX || list.valueBytes > SHORT_BYTES_MAX ? list : list.whole();
+/** Every replica keeps the reply to a pop until its origin has it. As objects, the items of a pipeline would burden V8's collector. */
+const POPPED_ITEMS_MAX = 256;
 
-const stringsList = (strings: ByteStrings, form: ListForm = "list"): LongList =>
+export const shortOrLong = (list: LongList, itemsMax = SHORT_ITEMS_MAX): Reply =>
+  list.length > itemsMax || list.valueBytes > SHORT_BYTES_MAX ? list : list.whole();
+
+export const poppedReply = (list: LongList): Reply => shortOrLong(list, POPPED_ITEMS_MAX);
+
+export const stringsList = (strings: ByteStrings, form: ListForm = "list"): LongList =>
   new LongList(strings.length, strings.sizeBytes, (i) => spanReply(strings.at(i)), form);
 
 export const stringsReply = (strings: ByteStrings, form?: ListForm): Reply =>
@@ -42,15 +47,13 @@ export const pairReply = (members: Members, i: number): readonly [Slice, DoubleR
 ];
 
 /** A list of such pairs, in RESP2 too. */
-export const pairsReply = (members: Members): Reply =>
-  shortOrLong(
-    new LongList(
-      members.length,
-      members.names.sizeBytes,
-      (i) => pairReply(members, i),
-      "list",
-      2 * members.length,
-    ),
+export const pairsList = (members: Members): LongList =>
+  new LongList(
+    members.length,
+    members.names.sizeBytes,
+    (i) => pairReply(members, i),
+    "list",
+    2 * members.length,
   );
 
 /** Some items of a tree in a row, and what is shown of each. */
@@ -72,9 +75,17 @@ export const allOf = (tree: Tree | undefined, shown: ItemRow["shown"]): ItemRow 
 
 export function rowReply(tree: Tree | undefined, row: ItemRow, form: ListForm = "list"): Reply {
   if (row.count <= SHORT_ITEMS_MAX) return inForm(slicesOf(tree, row), form);
+  return stringsReply(stringsOf(tree, row), form);
+}
+
+/** As `poppedReply`, of items that are still in their tree. */
+export const poppedRowReply = (tree: Tree, row: ItemRow): Reply =>
+  row.count <= POPPED_ITEMS_MAX ? slicesOf(tree, row) : stringsList(stringsOf(tree, row));
+
+function stringsOf(tree: Tree | undefined, row: ItemRow): ByteStrings {
   const strings = new ByteStrings(row.shown === "both" ? 2 * row.count : row.count);
   visitRow(tree, row, (bytes, start, end) => strings.push(bytes, start, end));
-  return stringsReply(strings, form);
+  return strings;
 }
 
 export function* rowInSteps(tree: Tree | undefined, row: ItemRow, form: ListForm = "list"): Work<LongList> {

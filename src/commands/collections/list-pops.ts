@@ -14,7 +14,7 @@ import { isWord, keyReply } from "../spec.js";
 import { ITEM_WEIGHT } from "../stepwise.js";
 import type { Args, CommandSpec, KeyValueView, Run, WeighedView } from "../types.js";
 import { countArg, isOption, keyCountArg } from "./count-args.js";
-import { type ItemRow, rowInSteps, rowReply } from "./item-replies.js";
+import { type ItemRow, poppedRowReply, rowInSteps } from "./item-replies.js";
 import { isPartFull } from "./list-parts.js";
 import { hasWords, inPlaceOr } from "./one-item.js";
 import { readTree, TreeEdit } from "./open.js";
@@ -92,7 +92,7 @@ function popInPlace(list: OpenCollection, end: End): Slice | undefined {
 /** Takes up to `count` elements away, as a reply, which may be a long one. */
 function popMany(list: TreeEdit, before: Tree, end: End, count: number): Reply {
   const row = atEnd(before, end, count);
-  const taken = rowReply(before, row);
+  const taken = poppedRowReply(before, row);
   checkReplyBytes(row.count, valueBytesOf(taken));
   removeAtEnd(list, end, row.count);
   return taken;

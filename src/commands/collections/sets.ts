@@ -19,7 +19,7 @@ import { type CollectionFields, collectionCommand, randomCommand } from "./comma
 import { countArg, countedKeys, isOption, keyCountArg } from "./count-args.js";
 import { drawing } from "./draws.js";
 import { answeringEach, counting, itemByItem } from "./item-by-item.js";
-import { allOf, readingRow, stringsReply } from "./item-replies.js";
+import { allOf, poppedReply, readingRow, stringsList, stringsReply } from "./item-replies.js";
 import { hasWords, type InPlaceForm, pathToName, removingName, withInPlace } from "./one-item.js";
 import { borrowTree, forManySearches, readTree, spanArg, spanReply, TreeEdit } from "./open.js";
 import { removingAt } from "./positions.js";
@@ -101,7 +101,7 @@ function* pop(view: LastingView, seededArgs: Args): Steps {
   if (before === undefined || positions.length === 0) return () => (hasCount ? new SetReply([]) : null);
   const popped = yield* itemsAt(before, positions);
   yield* removingAt(tree, positions);
-  return saving(edit, hasCount ? stringsReply(popped, "set") : spanReply(popped.at(0)));
+  return saving(edit, hasCount ? poppedReply(stringsList(popped, "set")) : spanReply(popped.at(0)));
 }
 
 // --- Several sets ---

@@ -8,7 +8,7 @@ import { isWord, keyReply } from "../../spec.js";
 import { ITEM_WEIGHT, saving, stepwise, weightOfLengths, weightOfTaking } from "../../stepwise.js";
 import type { Args, CommandSpec, KeyValueView, LastingView, Steps, Weigh, WeighedView } from "../../types.js";
 import { countArg, isOption, keyCountArg } from "../count-args.js";
-import { membersReply, pairReply, pairsReply } from "../item-replies.js";
+import { membersList, pairReply, pairsList, poppedReply } from "../item-replies.js";
 import { readSortedSet, SortedSetEdit } from "../open.js";
 import { checkItemCount, checkReplyBytes } from "../reply-size.js";
 import { countIn, membersIn, type RangeKind, rangeArgs } from "./sorted-set-ranges.js";
@@ -65,7 +65,7 @@ export function popCommand(isHighest: boolean): Fields {
     if (readSortedSet(view, key) === undefined || countOf(args) === 0) return () => [];
     const edit = new SortedSetEdit(view, key);
     const popped = yield* popping(edit, countOf(args), isHighest);
-    return saving(edit, args.count === 3 ? membersReply(popped, true) : pairReply(popped, 0));
+    return saving(edit, args.count === 3 ? poppedReply(membersList(popped, true)) : pairReply(popped, 0));
   }
   return {
     check(args) {
@@ -129,7 +129,7 @@ export function multiPop(countAt: number): Omit<Fields, "check"> {
     if (key === undefined) return () => NO_LIST;
     const edit = new SortedSetEdit(view, key);
     const popped = yield* popping(edit, count, isHighest);
-    return saving(edit, [keyReply(key), pairsReply(popped)]);
+    return saving(edit, [keyReply(key), poppedReply(pairsList(popped))]);
   }
   return stepwise(weigh, pop);
 }

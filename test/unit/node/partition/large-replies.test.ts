@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { transactionWords } from "../../../../sim/workloads/transfers.js";
+import { hasLongList } from "../../../../src/commands/long-lists.js";
 import { LongList, type Reply, Slice, Status, VerbatimReply } from "../../../../src/commands/reply.js";
 import { replyBytesOf, valueBytesOf } from "../../../../src/commands/reply-encoding.js";
 import { MinikeyError } from "../../../../src/core/errors.js";
@@ -53,6 +54,26 @@ test("a partition tells while it keeps a long list for its origin", async () => 
   assert.equal(machine.sessions.hasLongUnacknowledged, true);
   machine.capture();
   assert.equal(machine.sessions.hasLongUnacknowledged, false, "no second checkpoint waits for it");
+});
+
+test("a replica keeps hundreds of popped items as one list, and a few as they are", async () => {
+  const { write } = await newReplica();
+  const items = Array.from({ length: 2_000 }, (_, i) => `${i}`);
+  write(["RPUSH", "l", ...items]);
+  write(["SADD", "s", ...items]);
+  write(["ZADD", "z", ...items.flatMap((item) => [item, item])]);
+  for (const pop of [
+    "LPOP l #",
+    "LMPOP 1 l RIGHT COUNT #",
+    "SPOP.SEED s # 7",
+    "ZPOPMIN z #",
+    "ZMPOP 1 z MAX COUNT #",
+  ]) {
+    const areLong = [100, 300].map((count) =>
+      hasLongList(write(multi(pop.replace("#", `${count}`).split(" ")))),
+    );
+    assert.deepEqual(areLong, [false, true], pop);
+  }
 });
 
 test("the scores or memberships of many members are a long list, and count as they do at once", async () => {
