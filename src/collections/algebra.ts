@@ -3,7 +3,7 @@
  * them, and scores are put together in the order of the sources. Source: Redis 7.0, `t_zset.c`.
  */
 import { MinikeyError } from "../core/errors.js";
-import { countSized, LIGHT_ITEMS_A_STEP, repeatSized, TREE_ITEMS_A_STEP, type Work } from "../core/work.js";
+import { countSized, LIGHT_ITEMS_A_STEP, repeat, TREE_ITEMS_A_STEP, type Work } from "../core/work.js";
 import { checkGatheredBytes } from "./byte-strings.js";
 import { MemberTable } from "./member-table.js";
 import { Members } from "./members.js";
@@ -51,7 +51,7 @@ export class Source {
   each(visit: (member: Span, score: number) => boolean, membersAStep?: number): Work {
     const walk = this.#tree?.walk(0);
     const headBytes = this.#set instanceof SortedSet ? SCORE_BYTES : 0;
-    return repeatSized(() => {
+    return repeat(() => {
       if (walk?.advance() !== true) return false;
       const { bytes, keyStart, keyEnd } = walk;
       const score = headBytes === 0 ? 1 : readScore(bytes, keyStart);

@@ -10,7 +10,7 @@
  */
 
 import { allocUnsafeBytes, copyInto, EMPTY_BYTES } from "../core/bytes.js";
-import { atOnce, repeatSized, visitAll, type Work } from "../core/work.js";
+import { atOnce, repeat, visitAll, type Work } from "../core/work.js";
 import { childAt, childBefore } from "./children.js";
 import { type Allocate, EditNode } from "./edit-node.js";
 import { hashedKey, sortingItems, sortLeaf } from "./hashed-keys.js";
@@ -246,7 +246,7 @@ export class EditableTree extends Tree {
     let leaf = new EditNode(0, EMPTY_BYTES, 0, 0);
     let separator: Span | undefined;
     let last = NO_SPAN;
-    yield* repeatSized(() => {
+    yield* repeat(() => {
       const next = inOrder.next();
       if (next.done === true) return false;
       const { bytes, start, end } = next.value;

@@ -5,7 +5,7 @@
  * which is a leaf, a member is looked for from the start. A larger one has a second tree, from members to scores.
  */
 import { allocUnsafeBytes, type Bytes, copyInto, EMPTY_BYTES, readU32BE, writeU32BE } from "../core/bytes.js";
-import { atOnce, repeatSized, TREE_ITEMS_A_STEP, type Work } from "../core/work.js";
+import { atOnce, repeat, TREE_ITEMS_A_STEP, type Work } from "../core/work.js";
 import { EditNode } from "./edit-node.js";
 import { EditableTree, EMPTY_ROOT, PAGE_BYTES_MAX, type Pages } from "./editable-tree.js";
 import {
@@ -168,7 +168,7 @@ export class EditableSortedSet extends SortedSet<EditableTree> {
       return;
     }
     const walk = this.order.walk(from);
-    yield* repeatSized(() => {
+    yield* repeat(() => {
       if (walk.position + 1 >= to || !walk.advance()) return false;
       members.remove(memberAt(walk));
       return walk.keyEnd - walk.keyStart;
@@ -220,7 +220,7 @@ export class EditableSortedSet extends SortedSet<EditableTree> {
       return;
     }
     const walk = this.order.walk(from);
-    yield* repeatSized(() => {
+    yield* repeat(() => {
       if (!walk.advance()) return false;
       members.put(memberAt(walk), scoreAt(walk));
       return walk.keyEnd - walk.keyStart;
@@ -253,7 +253,7 @@ function* indexItems(
     [to, order.size],
   ]) {
     const walk = order.walk(start);
-    yield* repeatSized(() => {
+    yield* repeat(() => {
       if (walk.position + 1 >= end || !walk.advance()) return false;
       const [member, score] = [memberAt(walk), scoreAt(walk)];
       const at = leaf.end;

@@ -36,14 +36,21 @@ export function* inOneStep<Result>(run: () => Result): Work<Result> {
   return result;
 }
 
+/** Whether there was another item. For one that may be long: its bytes. */
+type Advance = () => boolean | number;
+
 /** Calls `advance` until it returns false. */
-export function* repeat(advance: () => boolean, timesAStep = LIGHT_ITEMS_A_STEP): Work {
+export function* repeat(advance: Advance, timesAStep = LIGHT_ITEMS_A_STEP): Work {
   while (advanceBy(advance, timesAStep)) yield;
 }
 
 /** Outside the generator, whose loops V8 compiles late. */
-function advanceBy(advance: () => boolean, times: number): boolean {
-  for (let i = 0; i < times; i += 1) if (!advance()) return false;
+function advanceBy(advance: Advance, times: number): boolean {
+  for (let i = 0, sizeBytes = 0; i < times && sizeBytes < BYTES_A_STEP; i += 1) {
+    const item = advance();
+    if (item === false) return false;
+    if (item !== true) sizeBytes += item;
+  }
   return true;
 }
 
@@ -58,24 +65,10 @@ export function countUpTo(count: number, visit: (i: number) => void, timesAStep?
   }, timesAStep);
 }
 
-/** As `repeat`, for items of any length. `advance` returns the bytes of its item, and false behind the last. */
-export function* repeatSized(advance: () => number | false, timesAStep = LIGHT_ITEMS_A_STEP): Work {
-  while (advanceSized(advance, timesAStep)) yield;
-}
-
-function advanceSized(advance: () => number | false, times: number): boolean {
-  for (let i = 0, sizeBytes = 0; i < times && sizeBytes < BYTES_A_STEP; i += 1) {
-    const itemBytes = advance();
-    if (itemBytes === false) return false;
-    sizeBytes += itemBytes;
-  }
-  return true;
-}
-
-/** As `countUpTo`. `visit` returns the bytes of its item. */
+/** The same for items that may be long. `visit` returns the bytes of its item. */
 export function countSized(count: number, visit: (i: number) => number, timesAStep?: number): Work {
   let next = 0;
-  return repeatSized(() => next < count && visit(next++), timesAStep);
+  return repeat(() => next < count && visit(next++), timesAStep);
 }
 
 /** Visits the items until `visit` returns false. */

@@ -9,7 +9,7 @@ import type { Walk } from "../../../collections/tree.js";
 import { assert } from "../../../core/assert.js";
 import { concatBytes, latin1ToBytes } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";
-import { atOnce, repeatSized, type Work } from "../../../core/work.js";
+import { atOnce, repeat, type Work } from "../../../core/work.js";
 import { parseScoreBound } from "../../numbers/double-text.js";
 import { DoubleReply, inForm, type Reply, Slice } from "../../reply.js";
 import { numberArg } from "../../spec.js";
@@ -186,7 +186,7 @@ class RangeWalk {
 export function* membersIn(set: SortedSet, range: Positions, isReversed = false): Work<Members> {
   const members = new Members(countIn(range));
   const walk = new RangeWalk(set, range, isReversed);
-  yield* repeatSized(() => walk.addNextTo(members));
+  yield* repeat(() => walk.addNextTo(members));
   return members;
 }
 
