@@ -9,7 +9,7 @@ import type { Entry } from "../../../../src/codec/raft-types.js";
 import { spanOf } from "../../../../src/collections/node.js";
 import { itemsFromJson } from "../../../../src/commands/collections/items-json.js";
 import { EventLog } from "../../../../src/commands/events/event-log.js";
-import { MapReply, ProtocolReply } from "../../../../src/commands/reply.js";
+import { MapReply, ProtocolReply, SetReply } from "../../../../src/commands/reply.js";
 import { replyBytesOf } from "../../../../src/commands/reply-encoding.js";
 import type { Run } from "../../../../src/commands/types.js";
 import { type Bytes, copyBytes, utf8ToBytes } from "../../../../src/core/bytes.js";
@@ -28,6 +28,7 @@ const multi = (...commands: string[][]) => transactionWords(commands, new Map())
 function comparable(reply: unknown): unknown {
   if (reply instanceof ProtocolReply) return comparable(plain(reply.resp2));
   if (reply instanceof MapReply) return plain(reply.entries);
+  if (reply instanceof SetReply) return plain(reply.items);
   return Array.isArray(reply) ? reply.map(comparable) : reply;
 }
 
