@@ -44,7 +44,13 @@ import type { Logger } from "../ports/logger.js";
 import type { Random } from "../ports/random.js";
 import type { Transport } from "../ports/transport.js";
 import { onDisk } from "../storage/log/failures.js";
-import { findDataFiles, removeDataFiles, requireLinkTargets, requireRemovable } from "./data-files.js";
+import {
+  findDataFiles,
+  removeDataFiles,
+  requireLinkTargets,
+  requireRemovable,
+  syncFoundNames,
+} from "./data-files.js";
 import { CLUSTER_FILE, IDENTITY_FILE } from "./directory-files.js";
 
 /** What the directory holds, beside its lock and the identity. */
@@ -95,6 +101,7 @@ export async function prepareDirectory(settings: DirectorySettings): Promise<Pre
   const { disk, logger, rebuild } = settings;
   await requireLinkTargets(disk);
   const stored = await readOwnIdentity(settings);
+  if (stored !== undefined) await syncFoundNames(disk);
   const newcomer = newcomerOf(settings, stored);
   if (newcomer !== undefined) return await enterCluster(settings, newcomer);
   // A `--join` that came to nothing has left it without a name.

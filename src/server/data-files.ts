@@ -34,6 +34,17 @@ export async function requireLinkTargets(disk: Disk): Promise<void> {
   }
 }
 
+/**
+ * Makes the names durable that this process finds. The last one may have been killed between a rename and its sync: a power loss
+ * would then take back an identity or a snapshot that this one has built on. Rejects with `DISK_FAILED`.
+ */
+export async function syncFoundNames(disk: Disk): Promise<void> {
+  const names = await onDisk("list", "the data directory", disk.list(""));
+  for (const directory of DATA_DIRECTORIES.filter((one) => names.includes(one)))
+    await onDisk("sync", directory, disk.syncDirectory(directory));
+  await onDisk("sync", "the data directory", disk.syncDirectory(""));
+}
+
 /** The first directory that holds something of a node; undefined when none does. */
 export async function findDataFiles(disk: Disk): Promise<DataDirectory | undefined> {
   for (const directory of DATA_DIRECTORIES) {

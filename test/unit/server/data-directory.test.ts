@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MapDisk } from "../../../sim/disk/map-disk.js";
+import { SimDisk, seededChance } from "../../../sim/disk/sim-disk.js";
 import { SeededRandom } from "../../../sim/world/random.js";
 import { type Bytes, latin1ToBytes } from "../../../src/core/bytes.js";
 import { nodeId } from "../../../src/core/ids.js";
@@ -95,6 +96,27 @@ test("what lies beside the identity of a node that is no member yet is removed",
   files.set("wal/000001.log", latin1ToBytes("of an earlier life"));
   await prepare(files);
   assert.deepEqual([...files.keys()], ["identity.json"]);
+});
+
+test("a power loss takes nothing back that a start has found, though a kill had cut its sync off", async (t) => {
+  const member = { nodeId: nodeId("n1"), clusterId: "C", memberNumber: 1, incarnation: 1, disk: "d" };
+  const members = [{ id: nodeId("n1"), number: 1, address: "n1:1" }];
+  for (let seed = 1; seed <= 20; seed += 1) {
+    const killed = new SimDisk(seededChance(seed));
+    await writeKnownMembers(killed, "C", { founders: 1, members });
+    await writeIdentity(killed, { ...member, stage: "fresh" });
+    killed.setContents("memory/snapshot.new", latin1ToBytes("all writes"));
+    t.mock.method(killed, "syncDirectory", async () => undefined);
+    await writeIdentity(killed, { ...member, stage: "formed" });
+    await killed.rename("memory/snapshot.new", "memory/snapshot");
+    const started = killed.restart("kill");
+    await prepareDirectory(settingsOf({ disk: started }));
+    const after = started.restart("power loss");
+    assert.deepEqual(
+      [(await readIdentity(after))?.stage, await after.list("memory")],
+      ["formed", ["snapshot"]],
+    );
+  }
 });
 
 /** A member that the cluster has named, and that is started as it was when it joined. */
