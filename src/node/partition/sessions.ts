@@ -43,6 +43,10 @@ const ITEM_OVERHEAD_BYTES = 16;
 /** Log entries after which an origin has either got its replies or will not ask for them. */
 const ORIGIN_REPLIES_KEPT_ENTRIES = 100_000;
 
+/** A long list of so many bytes, or of 8,192 items, takes milliseconds to encode. */
+const SLOW_BYTES = 1024 * 1024;
+const SLOW_ITEM_BYTES = 128;
+
 /** For `forgottenUpTo`: the session's replies are given again, and it carries out nothing new. */
 const ENDED = 2 ** 48 - 1;
 
@@ -72,6 +76,10 @@ export function forgetReplies({ replies, closed, lastSequence }: OriginSession, 
     else replies.delete(sequence);
   }
 }
+
+/** Whether checkpoints had better wait for its acknowledgement. Not for a pop of hundreds: a steady consumer always has one open. */
+export const isSlowToEncode = (reply: Reply): boolean =>
+  hasLongList(reply) && valueBytesOf(reply, SLOW_ITEM_BYTES) > SLOW_BYTES;
 
 interface ClientSession {
   /** Replies of numbers up to here are forgotten: a repeat of one is refused. */
@@ -117,7 +125,7 @@ export class Sessions {
   get hasLongUnacknowledged(): boolean {
     for (const [, { replies }] of [...this.#origins, ...this.#closed]) {
       for (const ofBatch of replies.values())
-        if (hasLongList(ofBatch) && !this.#encodedLong.has(ofBatch)) return true;
+        if (ofBatch.some(isSlowToEncode) && !this.#encodedLong.has(ofBatch)) return true;
     }
     return false;
   }
@@ -269,7 +277,7 @@ export class Sessions {
         writer.varint(sequence);
         writer.varint(replies.length);
         for (const reply of replies) encodeReply(writer, reply);
-        if (hasLongList(replies)) this.#encodedLong.add(replies);
+        if (replies.some(isSlowToEncode)) this.#encodedLong.add(replies);
       }
     }
     writer.varint(this.#clients.size);

@@ -2,9 +2,9 @@
  * The replies that a writer has got since it last sent a batch. All replicas keep them, in memory and in checkpoints, until the
  * session's next batch says that they have arrived (partition/sessions.ts). The last of a session would stay.
  */
-import { hasLongList } from "../../../commands/long-lists.js";
 import type { Reply } from "../../../commands/reply.js";
 import { valueBytesOf } from "../../../commands/reply-encoding.js";
+import { isSlowToEncode } from "../../partition/sessions.js";
 
 /** So few are not worth an entry of the log. */
 const KEPT_BYTES_MAX = 4 * 1024;
@@ -26,7 +26,7 @@ export class UnacknowledgedReplies {
 
   /** Whether an empty batch is to leave, when none has for so long. */
   needBatch(idleMs: number): boolean {
-    const isDue = idleMs >= QUIET_MS || this.#ofBatches.some(hasLongList);
+    const isDue = idleMs >= QUIET_MS || this.#ofBatches.some((replies) => replies.some(isSlowToEncode));
     return isDue && this.#ofBatches.length > 0 && this.takeLarge();
   }
 

@@ -44,8 +44,8 @@ test("a transaction whose replies are too large writes nothing", async () => {
 test("a partition tells while it keeps a long list for its origin", async () => {
   const { machine, write } = await newReplica();
   write(["RPUSH", "l", ...times(20_000, "job")]);
-  write(["LPOP", "l", "10"]);
-  assert.equal(machine.sessions.hasLongUnacknowledged, false);
+  write(["LPOP", "l", "500"]);
+  assert.equal(machine.sessions.hasLongUnacknowledged, false, "a steady consumer always has such a one");
   write(["LPOP", "l", "9000"]);
   assert.equal(machine.sessions.hasLongUnacknowledged, true);
   machine.apply(commandEntry(4, batchOf({ session: 1, sequence: 4, acked: 3, commands: [] })));

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { FRAME_BYTES_MAX } from "../../../../../src/codec/frame.js";
-import { OK, type Reply, Slice } from "../../../../../src/commands/reply.js";
+import { LongList, OK, type Reply, Slice } from "../../../../../src/commands/reply.js";
 import { COMMANDS } from "../../../../../src/commands/table.js";
 import { makeArgs } from "../../../../../src/commands/types.js";
 import { allocBytes } from "../../../../../src/core/bytes.js";
@@ -548,6 +548,18 @@ test("large replies that no later write acknowledges get one empty batch, and sm
   host.result(host.last);
   host.at(30_000);
   assert.deepEqual([host.sent.length, host.writer.isIdle], [3, true]);
+});
+
+test("a list that checkpoints wait for is acknowledged at once, and one of hundreds of items by the next write", () => {
+  const sentFor = (length: number) => {
+    const host = new ScriptedHost();
+    host.send("a");
+    const replies = [new LongList(length, 10 * length, () => null)];
+    host.writer.onResult({ ...host.last, status: "applied", replies });
+    host.at(100);
+    return host.sent.length;
+  };
+  assert.deepEqual([500, 9_000].map(sentFor), [1, 2]);
 });
 
 test("a write asks for a lull by how long locks have kept it out, not by how long it has waited for a leader", (t) => {
