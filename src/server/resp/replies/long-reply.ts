@@ -15,6 +15,16 @@ const PART_BYTES = 512 * 1024;
 export const PART_ITEMS_MAX = 8_192;
 const AROUND_BYTES = 64;
 
+/** What is written in one turn, of one reply or of several in a row. */
+export class Part {
+  roomItems = PART_ITEMS_MAX;
+  roomBytes = PART_BYTES;
+
+  get isFull(): boolean {
+    return this.roomItems <= 0 || this.roomBytes <= 0;
+  }
+}
+
 /** A long list, and how much of it is written. */
 interface Section {
   /** Of `#around`, what comes before the list. */
@@ -63,15 +73,16 @@ export class LongReply {
     }
   }
 
-  /** Writes the next part. Returns whether it was the last. */
-  writePart(writer: RespWriter): boolean {
+  /** Writes as much as `part` has room for. Returns whether that was all. */
+  writePart(writer: RespWriter, part = new Part()): boolean {
     const before = writer.length;
-    this.#writeSections(writer);
+    this.#writeSections(writer, part);
     const isLast = this.#sections.length === 0;
     if (isLast) {
       this.#writeAround(writer, this.#around.length);
       for (const bytes of this.#behind) writer.raw(bytes, 0, bytes.length);
     }
+    part.roomBytes -= writer.length - before;
     this.leftBytes = isLast ? 0 : Math.max(0, this.leftBytes - (writer.length - before));
     return isLast;
   }
@@ -82,13 +93,13 @@ export class LongReply {
   }
 
   /** As many as fit a part, of which the last may be left unfinished. */
-  #writeSections(writer: RespWriter): void {
-    const fullAt = writer.length + PART_BYTES;
-    for (let roomItems = PART_ITEMS_MAX; roomItems > 0 && writer.length < fullAt; ) {
+  #writeSections(writer: RespWriter, part: Part): void {
+    const fullAt = writer.length + part.roomBytes;
+    while (part.roomItems > 0 && writer.length < fullAt) {
       const section = this.#sections.peek();
       if (section === undefined) return;
       this.#writeAround(writer, section.beforeEnd);
-      roomItems -= this.#writeItems(writer, section, roomItems, fullAt);
+      part.roomItems -= this.#writeItems(writer, section, part.roomItems, fullAt);
       if (section.next === section.list.length) this.#sections.shift();
     }
   }

@@ -16,7 +16,7 @@ import type { ClientSocket, ConnectionHost } from "../connection-host.js";
 import { ANSWERS_PAUSE, BEHIND_SHARE, ExpectedLoad, OUTPUT_BYTES_PAUSE } from "../flow-limits.js";
 import { GatheredAnswers } from "./gathered-answers.js";
 import { InTurn } from "./in-turn.js";
-import { LongReply } from "./long-reply.js";
+import { LongReply, Part } from "./long-reply.js";
 import { OwedTasks } from "./owed-tasks.js";
 import { PendingReplies } from "./pending-replies.js";
 import { PendingReply, type ReplyQueue } from "./pending-reply.js";
@@ -256,18 +256,20 @@ export class ReplyStream implements ReplyQueue {
     this.#host.clock.after(0, () => this.#writePart());
   }
 
+  /** Replies share a part: on a busy node, a turn for each would slow a pipeline of them down. */
   #writePart(): void {
     this.#partIsDue = false;
-    const long = this.#long;
-    if (long === undefined) return;
-    const writer = this.#writer();
-    const before = long.leftBytes;
-    const isLast = long.writePart(writer);
-    this.#heldBytes -= before - long.leftBytes;
-    // The next one follows when this one is sent.
-    if (!isLast) return;
-    this.#long = undefined;
-    this.#releaseHeld(writer);
+    const part = new Part();
+    for (let long = this.#long; long !== undefined && !part.isFull; long = this.#long) {
+      const writer = this.#writer();
+      const before = long.leftBytes;
+      const isLast = long.writePart(writer, part);
+      this.#heldBytes -= before - long.leftBytes;
+      // The next part follows when this one is sent.
+      if (!isLast) return;
+      this.#long = undefined;
+      this.#releaseHeld(writer);
+    }
   }
 
   // --- Sending ---

@@ -8,7 +8,7 @@ import { startMemoryServer } from "../../../../support/memory-server.js";
 import { encodeRequest, RawConnection } from "../../../../support/raw-replies.js";
 import { waitFor } from "../../../../support/wait.js";
 
-const KEYS = 20_000;
+const KEYS = 25_000;
 
 test("a long list is sent part by part, a part a turn, and others are answered in between", async (t) => {
   const clock = new HandClock();

@@ -17,17 +17,19 @@ const LARGE_BYTES = 100_000;
 function openUnread(writers: WriterPool, isSecure: boolean, outputBytesMax = Number.POSITIVE_INFINITY) {
   const kept: Bytes[] = [];
   const socket = { writable: true, writableLength: 1, write: (bytes: Bytes) => kept.push(bytes) };
+  const clock = new HandClock();
   const host = {
-    clock: new HandClock(),
+    clock,
     limits: { outputBytesMax },
     copies: new ReplyCopies(),
     onSent: () => undefined,
+    requests: { endTurn: () => undefined },
     outputBudget: new OutputBudget(Number.POSITIVE_INFINITY),
     writers,
   };
   const recipient = { socket, isSecure, flushLater: () => undefined, onAnswer: () => undefined };
   const stream = new ReplyStream(host as unknown as ConnectionHost, recipient as unknown as Recipient);
-  return { stream, kept, socket };
+  return { stream, kept, socket, clock };
 }
 
 for (const isSecure of [false, true]) {
@@ -54,6 +56,28 @@ test("a message behind a long reply does not keep the pool that it lies in", (t)
   stream.reserve(2).onReply(new LongList(100_000, 100_000, () => "v"));
   stream.push(allocBytes(LARGE_BYTES).subarray(0, 10));
   assert.equal(putBehind.mock.calls[0].arguments[0].buffer.byteLength, 10);
+});
+
+test("long replies of a few hundred items share their parts, and do not take a turn each", () => {
+  const { stream, kept, clock } = openUnread(new WriterPool(), false);
+  const numbers = Array.from({ length: 100 }, (_, i) => i);
+  const places = numbers.map(() => stream.reserve(2));
+  for (const i of numbers) places[i].onReply(i % 10 === 9 ? i : new LongList(300, 0, () => i));
+  const leftByTurn: number[] = [];
+  const turns: (() => void)[] = [];
+  clock.after = (_delayMs, run) => {
+    turns.push(run);
+    return () => undefined;
+  };
+  for (clock.advance(0); stream.pendingCount > 0; turns.shift()?.()) {
+    leftByTurn.push(stream.pendingCount);
+    stream.send();
+  }
+  stream.send();
+  assert.deepEqual(leftByTurn, [70, 40, 10], "a part has 8,192 items");
+  const expected = numbers.map((i) => (i % 10 === 9 ? `:${i}\r\n` : `*300\r\n${`:${i}\r\n`.repeat(300)}`));
+  assert.equal(concatBytes(kept).latin1Slice(), expected.join(""));
+  assert.equal(stream.unsentBytes, 1, "only what the socket says");
 });
 
 test("where replies have piled up, all further ones had better wait, but for the one that these wait for", () => {
