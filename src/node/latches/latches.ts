@@ -38,7 +38,7 @@ const REQUEST = 1;
 const GRANT = 2;
 const RELEASE = 3;
 
-/** For a grant, in lengths of a latch: longer than one who hangs can have it. */
+/** For a grant, in lengths of the latch that is asked for: longer than one who hangs can have a like one. */
 const WAITED_LENGTHS = 2;
 
 /** Of more keys the first count: those that all of a chain want are among them, and a read may do without the rest. */
