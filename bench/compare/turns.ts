@@ -97,6 +97,15 @@ const LOADS: readonly Load[] = [
     run: (client, count) => sendAll(count, (i) => client.getBuffer(`${i}`)),
   },
   { name: "# pipelined `SET`s of 1 MiB", count: 100, run: setMegabytes },
+  ...["GET", "DUMP"].map(
+    (command): Load => ({
+      name: `# \`${command}\`s of 1 MiB in one \`MULTI\``,
+      count: 50,
+      prepare: setMegabytes,
+      run: (client, count) =>
+        client.multi(listOf(count, (i) => [`${command.toLowerCase()}Buffer`, `${i}`])).exec(),
+    }),
+  ),
   { name: "`HGETALL` of # fields", count: 200_000, prepare: fillHash, run: (client) => client.hgetall("k") },
   {
     name: "the same by eight clients at once, of # fields",
@@ -154,6 +163,12 @@ const LOADS: readonly Load[] = [
     count: 200,
     prepare: (client, count) => fillJobs(client, count * POPPED_JOBS),
     run: (client, count) => sendAll(count, () => client.lpopBuffer("k", POPPED_JOBS)),
+  },
+  {
+    name: "`XREAD` of # streams of 100 entries",
+    count: 500,
+    prepare: (client, count) => sendAll(100 * count, (i) => client.xadd(`${i % count}`, "*", "field", VALUE)),
+    run: (client, count) => client.xread("STREAMS", ...listOf(count, String), ...listOf(count, () => "0")),
   },
   {
     name: "`XRANGE` of # entries",

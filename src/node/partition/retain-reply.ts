@@ -18,6 +18,10 @@ import { MinikeyError } from "../../core/errors.js";
 
 /** What each item of a list takes in an encoded reply, beside its value: more is found room for. */
 const ITEM_BYTES = 4;
+/** From here on a value's own memory costs less than its copy. */
+const SHARED_BYTES_MAX = 16 * 1024;
+/** A large reply stays where it was encoded, unless that has more room than this. */
+const SNUG_TIMES = 1.25;
 
 /** The same reply, with memory of its own: one piece for all values in it. */
 export function retainReply(reply: Reply): Reply {
@@ -29,11 +33,11 @@ export function retainReply(reply: Reply): Reply {
   if (hasLongList(reply)) return retainParts(reply);
   const writer = new ByteWriter(16 + valueBytesOf(reply, ITEM_BYTES), allocUnsafeBytes);
   encodeReply(writer, reply);
-  return decodeOwnReply(writer.toBytes());
+  const { bytes, length } = writer;
+  const isSnug = length > SHARED_BYTES_MAX && bytes.length < SNUG_TIMES * length;
+  return decodeOwnReply(isSnug ? bytes.subarray(0, length) : writer.toBytes());
 }
 
-/** From here on a value's own memory costs less than its copy. */
-const SHARED_BYTES_MAX = 16 * 1024;
 const SPARE_BYTES_MAX = 64 * 1024;
 const SPARE_TIMES = 3;
 

@@ -54,6 +54,14 @@ const FALSE_RESP3 = latin1ToBytes("#f\r\n");
 
 /** Type, sign, 20 digits, line end. */
 const HEADER_BYTES_MAX = 24;
+/** A list with such a value gets room for all of its values at once: to grow by doubling would copy megabytes twice. */
+const LARGE_BYTES = 16 * 1024;
+
+const roomForValuesIn = (items: readonly Reply[]): number =>
+  items.reduce<number>(
+    (sum, item) => sum + HEADER_BYTES_MAX + 2 + (item instanceof Slice ? item.end - item.start : 0),
+    0,
+  );
 
 export class RespWriter {
   #bytes: Bytes;
@@ -193,7 +201,14 @@ export class RespWriter {
   #list(type: number, items: readonly Reply[], protocol: Protocol): void {
     this.#makeRoom(HEADER_BYTES_MAX);
     this.#header(type, items.length);
-    for (const item of items) this.write(item, protocol);
+    let hasRoom = false;
+    for (const item of items) {
+      if (!hasRoom && item instanceof Slice && item.end - item.start >= LARGE_BYTES) {
+        this.#makeRoom(roomForValuesIn(items));
+        hasRoom = true;
+      }
+      this.write(item, protocol);
+    }
   }
 
   #map(map: MapReply, protocol: Protocol): void {

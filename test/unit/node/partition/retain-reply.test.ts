@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { ByteWriter } from "../../../../src/codec/byte-writer.js";
 import { DoubleReply, OK, PairsReply, type Reply, SetReply, Slice } from "../../../../src/commands/reply.js";
 import { allocBytes, latin1ToBytes } from "../../../../src/core/bytes.js";
 import { BatchReplies, newReadRetainer, retainReply } from "../../../../src/node/partition/retain-reply.js";
@@ -33,6 +34,21 @@ test("the replies of a batch share few pieces of memory, of at most four times t
     const pieces = [...new Set(kept.map(({ bytes }) => bytes.buffer))];
     assert.ok(pieces.length <= 5, `${pieces.length} pieces`);
     assert.ok(pieces.reduce((sum, { byteLength }) => sum + byteLength, 0) <= 4 * 300 * count);
+  }
+});
+
+test("a list of large values is copied once, and keeps little more memory than they take", (t) => {
+  const secondCopies = t.mock.method(ByteWriter.prototype, "toBytes").mock;
+  const memory = latin1ToBytes("x".repeat(100_000));
+  const value = new Slice(memory, 0, memory.length);
+  const [first] = retainReply([value, value]) as Slice[];
+  assert.equal(secondCopies.callCount(), 0);
+  // The text is more than was made room for.
+  const [other] = retainReply([value, value, "t".repeat(100)]) as Slice[];
+  memory.fill(0);
+  for (const kept of [first, other]) {
+    assert.equal(valueText(kept), "x".repeat(100_000));
+    assert.ok(kept.bytes.buffer.byteLength < 201_000);
   }
 });
 

@@ -92,3 +92,16 @@ describe("replies on the wire", () => {
     );
   });
 });
+
+describe("a list of large values", () => {
+  it("gets its room at once", () => {
+    const value = new Slice(latin1ToBytes("x".repeat(100_000)), 0, 100_000);
+    const writer = new RespWriter(16);
+    writer.write([1, ...Array.from({ length: 9 }, () => value)], 2);
+    assert.equal(
+      writer.written.latin1Slice(),
+      `*10\r\n:1\r\n${`$100000\r\n${"x".repeat(100_000)}\r\n`.repeat(9)}`,
+    );
+    assert.ok(writer.bytes.length < 901_000, `${writer.bytes.length} bytes`);
+  });
+});
