@@ -223,7 +223,7 @@ async function refuseDanglingLink(where: string, name: string): Promise<void> {
 }
 
 /** Makes a directory with its parents, and each new name durable. */
-async function makeDirectory(directory: string): Promise<void> {
+export async function makeDirectory(directory: string): Promise<void> {
   const first = await call<string | undefined>((done) => fs.mkdir(directory, { recursive: true }, done));
   if (first === undefined) return;
   const top = path.dirname(first);
@@ -233,7 +233,8 @@ async function makeDirectory(directory: string): Promise<void> {
   }
 }
 
-async function syncDirectoryAt(directory: string): Promise<void> {
+/** Makes the names in a directory durable. */
+export async function syncDirectoryAt(directory: string): Promise<void> {
   // Windows cannot open a directory, and makes names durable by itself.
   if (process.platform === "win32") return;
   const descriptor = await call<number>((done) => fs.open(directory, "r", done));

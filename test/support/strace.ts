@@ -1,7 +1,10 @@
 /** Tests that watch, or disturb, the system calls of a process: with strace, which Linux has and may forbid. */
-import { spawn, spawnSync } from "node:child_process";
+import { execFileSync, spawn, spawnSync } from "node:child_process";
+import { readFileSync, realpathSync } from "node:fs";
+import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { skipWithout } from "./requirement.js";
+import { makeTempDir } from "./temp-dir.js";
 
 /** For `skip` of a test; `purpose` says what it would show. */
 export function skipWithoutStrace(purpose: string): string | false {
@@ -9,6 +12,20 @@ export function skipWithoutStrace(purpose: string): string | false {
   const { status, error, stderr } = spawnSync("strace", ["-f", "true"], { encoding: "utf8" });
   const why = status === 0 ? undefined : (error?.message ?? stderr.trim().split("\n")[0]);
   return skipWithout("strace", why === undefined ? undefined : `strace cannot be used (${why}): ${purpose}`);
+}
+
+/**
+ * The syncs and renames, in order, of a process that runs `code` with the exports of `module` as `it`, in an empty directory.
+ * Each is told as `sync <path>` or `rename <new path>`, with `.` for that directory.
+ */
+export function traceSyncs(t: TestContext, module: string, code: string): string[] {
+  const cwd = realpathSync(makeTempDir(t));
+  const trace = join(makeTempDir(t), "trace");
+  const program = `const it = await import(${JSON.stringify(module)}); ${code}`;
+  const options = ["-f", "-y", "-e", "trace=fsync,fdatasync,/^rename", "-o", trace];
+  execFileSync("strace", [...options, process.execPath, "--input-type=module", "-e", program], { cwd });
+  const calls = readFileSync(trace, "utf8").matchAll(/(sync)\(\d+<([^>]*)>|(rename).*"(.*)"/g);
+  return Array.from(calls, (call) => `${call[1] ?? call[3]} ${(call[2] ?? call[4]).replace(cwd, ".")}`);
 }
 
 /** The calls by which a node writes its log and its data. */

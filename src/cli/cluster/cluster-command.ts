@@ -7,6 +7,7 @@ import { onNpmGone } from "../npm-parent.js";
 import { onStopSignals } from "../stop-signals.js";
 import {
   claimDirectory,
+  ensureDirectory,
   ensureSecret,
   type NodePlan,
   planNodes,
@@ -46,6 +47,7 @@ export async function runCluster(flags: ClusterFlags): Promise<void> {
   await claimDirectory(dataDir);
   await storeShape(dataDir, shape);
   const secretFile = await ensureSecret(dataDir, shape);
+  for (const plan of plans) await ensureDirectory(plan.dataDir);
   const cluster = openCluster(plans, shape, secretFile, flags);
   const stop = new StopSignals(cluster);
   try {

@@ -3,10 +3,17 @@
  * goes on with the same nodes, and one with other numbers is refused rather than half obeyed.
  */
 import { existsSync } from "node:fs";
-import { mkdir, readFile, rename, writeFile } from "node:fs/promises";
-import { join } from "node:path";
+import { readFile, rename, writeFile } from "node:fs/promises";
+import { dirname, join } from "node:path";
 import { SHAPE_LIMITS } from "../../server/config/node-config.js";
-import { CLUSTER_FILE, IDENTITY_FILE, lockDirectory, SECRET_FILE } from "../../server/directory-files.js";
+import {
+  CLUSTER_FILE,
+  IDENTITY_FILE,
+  lockDirectory,
+  makeDirectory,
+  SECRET_FILE,
+  syncDirectoryAt,
+} from "../../server/directory-files.js";
 import { asDiskFull } from "../../server/full-disk.js";
 import { makeSecret } from "../../server/peer-security/cluster-secret.js";
 import { ExitError, usageError } from "../failure.js";
@@ -108,23 +115,34 @@ const isCount = (value: unknown): value is number => Number.isSafeInteger(value)
  * some of the nodes. Rejects with `DATA_IN_USE`.
  */
 export async function claimDirectory(dataDir: string): Promise<void> {
-  try {
-    await mkdir(dataDir, { recursive: true });
-  } catch (error) {
-    throw new ExitError(`cannot make ${dataDir}: ${(error as Error).message}`);
-  }
+  await ensureDirectory(dataDir);
   await lockDirectory(dataDir).catch((error: unknown) => {
     const full = asDiskFull(error);
     throw full === undefined ? error : new ExitError(`${dataDir}: ${full.message}; free some space there`);
   });
 }
 
+/** Durably: a node syncs the name of its directory only when it has made it itself. */
+export async function ensureDirectory(path: string): Promise<void> {
+  try {
+    await makeDirectory(path);
+  } catch (error) {
+    throw new ExitError(`cannot make ${path}: ${(error as Error).message}`);
+  }
+}
+
+/** Durably, and in one step: with an empty file after a power loss, the cluster would not start again. */
+async function replaceFile(path: string, text: string, mode?: number): Promise<void> {
+  await writeFile(`${path}.new`, text, { mode, flush: true });
+  await rename(`${path}.new`, path);
+  await syncDirectoryAt(dirname(path));
+}
+
 export async function storeShape(dataDir: string, shape: Shape): Promise<void> {
   const path = join(dataDir, CLUSTER_FILE);
   try {
-    await mkdir(dataDir, { recursive: true });
-    await writeFile(`${path}.new`, `${JSON.stringify({ format: FORMAT, ...shape })}\n`);
-    await rename(`${path}.new`, path);
+    await makeDirectory(dataDir);
+    await replaceFile(path, `${JSON.stringify({ format: FORMAT, ...shape })}\n`);
   } catch (error) {
     throw new ExitError(`cannot write ${path}: ${(error as Error).message}`);
   }
@@ -140,8 +158,7 @@ export async function ensureSecret(dataDir: string, { nodes }: Shape): Promise<s
   const path = join(dataDir, SECRET_FILE);
   try {
     if (existsSync(path)) return path;
-    await writeFile(`${path}.new`, `${makeSecret()}\n`, { mode: 0o600 });
-    await rename(`${path}.new`, path);
+    await replaceFile(path, `${makeSecret()}\n`, 0o600);
     return path;
   } catch (error) {
     throw new ExitError(`cannot write ${path}: ${(error as Error).message}`);

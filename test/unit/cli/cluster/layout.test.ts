@@ -13,6 +13,7 @@ import {
 } from "../../../../src/cli/cluster/layout.js";
 import { checkPorts } from "../../../../src/cli/cluster/ports.js";
 import { freePorts } from "../../../../torture/machine/ports.js";
+import { skipWithoutStrace, traceSyncs } from "../../../support/strace.js";
 import { makeTempDir } from "../../../support/temp-dir.js";
 
 test("a new cluster has three nodes with three replicas, or what the flags say", async (t) => {
@@ -114,4 +115,22 @@ test("ports that overlap or run out are named", async () => {
   );
   const beyond = planNodes("/d", 1, { respPort: 65_536, httpPort: 1, peerPort: 2 });
   await assert.rejects(checkPorts(beyond, "127.0.0.1"), /would be 65536, beyond 65535/);
+});
+
+const skip = skipWithoutStrace("it shows what is synced");
+
+test("a power loss takes back neither a cluster's directory, nor its shape, nor its secret", {
+  skip,
+}, (t) => {
+  const start = `
+    const [dir, shape] = [process.cwd() + "/data", { nodes: 2, replicas: 2 }];
+    await it.claimDirectory(dir);
+    await it.storeShape(dir, shape);
+    await it.ensureSecret(dir, shape);`;
+  const replaced = (path: string) => [`sync ${path}.new`, `rename ${path}`, "sync ./data"];
+  assert.deepEqual(traceSyncs(t, import.meta.resolve("../../../../src/cli/cluster/layout.js"), start), [
+    "sync .",
+    ...replaced("./data/cluster.json"),
+    ...replaced("./data/cluster.secret"),
+  ]);
 });
