@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { chown, realpath, rename, rm, stat, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { MinikeyError } from "../../core/errors.js";
-import { lockDirectory, SECRET_FILE } from "../../server/directory-files.js";
+import { lockDirectory, SECRET_FILE, syncDirectoryAt } from "../../server/directory-files.js";
 import { expandHome } from "../../server/home-path.js";
 import { formatSecret } from "../../server/peer-security/cluster-secret.js";
 import { readSecrets } from "../../server/peer-security/configured-secrets.js";
@@ -76,6 +76,8 @@ async function replaceFile(path: string, secrets: readonly Buffer[]): Promise<vo
     // Else a node that does not run as root could not read it at its next start.
     if (process.getuid?.() === 0) await chown(`${target}.new`, uid, gid);
     await rename(`${target}.new`, target);
+    // The cluster is told next, and then accepts the old secret no more.
+    await syncDirectoryAt(dirname(target));
   } catch (error) {
     throw cannotWrite(path, error);
   }
