@@ -1,8 +1,8 @@
 /** Says which keys were not copied: the first ones by name, and those of types that there are not by their number. */
+import { quoteKey } from "../load/quote-key.js";
 import type { LeftOut } from "./source.js";
 
 const KEYS_SHOWN = 20;
-const KEY_BYTES_SHOWN = 100;
 
 export class FailedKeys {
   readonly #print: (line: string) => void;
@@ -30,8 +30,7 @@ export class FailedKeys {
     }
     this.#named += 1;
     if (this.#named > KEYS_SHOWN) return;
-    const shown = Buffer.from(key.subarray(0, KEY_BYTES_SHOWN)).toString();
-    this.#print(`${JSON.stringify(shown)}${key.length > KEY_BYTES_SHOWN ? "…" : ""}: ${reason}`);
+    this.#print(`${quoteKey(key)}: ${reason}`);
   }
 
   summarize(): void {

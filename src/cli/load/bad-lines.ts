@@ -4,6 +4,7 @@
  */
 import type { BadLine } from "./formats/records.js";
 import { NOT_UTF8 } from "./formats/text-lines.js";
+import { quoteKey } from "./quote-key.js";
 
 const LINES_SHOWN = 20;
 const ENCODING_CURE =
@@ -28,7 +29,7 @@ export class BadLines {
   }
 
   /** Column 0: the whole line is meant. */
-  report({ line, column, reason, leftOut }: BadLine): void {
+  report({ line, column, reason, leftOut, key }: BadLine): void {
     this.#count += 1;
     if (leftOut !== undefined) {
       this.#leftOut.set(leftOut, (this.#leftOut.get(leftOut) ?? 0) + 1);
@@ -37,7 +38,8 @@ export class BadLines {
     this.#named += 1;
     this.#isOtherEncoding ||= reason === NOT_UTF8;
     if (this.#named > LINES_SHOWN) return;
-    this.#print(`${this.#name}:${line}${column === 0 ? "" : `:${column}`}: ${reason}`);
+    const place = `${this.#name}:${line}${column === 0 ? "" : `:${column}`}`;
+    this.#print(key === undefined ? `${place}: ${reason}` : `${place}: ${quoteKey(key)}: ${reason}`);
   }
 
   /** Says how many were not shown, and what may help. */

@@ -81,7 +81,7 @@ export class CommandReplay {
     }
     if (!isAlone) this.#keysUnderWay.add(key);
     const sent = this.#options.expiries.deferCommand(name, withoutIdleLimit(name, words), database);
-    this.#underWay.push(this.#send(channel, sent, line));
+    this.#underWay.push(this.#send(channel, sent, line, firstKeyOf(spec, words)));
     if (isAlone) await this.idle();
   }
 
@@ -108,7 +108,12 @@ export class CommandReplay {
   }
 
   /** Never rejects. */
-  async #send(channel: FailoverChannel, words: readonly Bytes[], line: number): Promise<void> {
+  async #send(
+    channel: FailoverChannel,
+    words: readonly Bytes[],
+    line: number,
+    key: Bytes | undefined,
+  ): Promise<void> {
     const deadlineMs = performance.now() + this.#options.timeoutMs;
     for (;;) {
       try {
@@ -122,7 +127,7 @@ export class CommandReplay {
           return;
         }
         if (!error.retryable) {
-          this.#options.onBad({ line, column: 0, reason: error.message });
+          this.#options.onBad({ line, column: 0, reason: error.message, key });
           return;
         }
       }
@@ -148,6 +153,11 @@ function flushError({ name, database, line }: LoggedCommand, named: string | und
     `${name} at ${line} would remove whatever else is there. Empty ${flushed}, where nothing before it counts, ` +
       `and go on with --from-line ${line + 1}`,
   );
+}
+
+/** Undefined for a command without keys, or whose keys have no fixed place. */
+function firstKeyOf({ keys: { first, behind } }: CommandSpec, words: readonly Bytes[]): Bytes | undefined {
+  return first > 0 && behind === undefined ? words.at(first) : undefined;
 }
 
 /** Undefined for a command about several keys, or about all. */

@@ -1,5 +1,6 @@
 /** One load: from a recognized file into the cluster, until its end, an interruption, or the loss of the cluster. */
 import { setTimeout as sleep } from "node:timers/promises";
+import type { Bytes } from "../../core/bytes.js";
 import { ExitError } from "../failure.js";
 import { AofTransactions, isMark, nameOf } from "./aof-transactions.js";
 import { BadLines } from "./bad-lines.js";
@@ -78,7 +79,10 @@ export class LoadRun {
   /** Fails when there is no such cluster or keyspace. */
   static async open(source: Source, input: Input, options: RunOptions): Promise<LoadRun> {
     const badLines = new BadLines(source.name, options.note);
-    const onRefused = (line: number, reason: string): void => badLines.report({ line, column: 0, reason });
+    const { format } = input.recognition;
+    const isOfRedis = format === "rdb" || format === "aof";
+    const onRefused = (line: number, reason: string, key: Bytes): void =>
+      badLines.report({ line, column: 0, reason, key: isOfRedis ? key : undefined });
     const writer = await KeyspaceWriter.open({ ...options, onRefused });
     return new LoadRun(source, input, options, badLines, writer);
   }

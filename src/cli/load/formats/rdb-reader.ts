@@ -92,21 +92,21 @@ export class RdbReader implements RecordReader {
     if (found === undefined || found instanceof RdbError) {
       return this.#refuse(`${found?.message ?? ""}; nothing behind it was read`);
     }
-    if (found.kind === "other") return this.#refuse("", found.type);
+    if (found.kind === "other") return this.#refuse("", { leftOut: found.type });
     if (found.kind === "end") return "blank";
     const { key, value, database, expiresAtMs, collection } = found;
     const problem = keyProblem(key.length);
     // The first part of a collection has told it.
-    if (problem !== undefined) return isMore(found) ? "blank" : this.#refuse(problem);
-    if (value === undefined) return this.#refuse(isMore(found) ? badPartReason(TOO_LONG) : TOO_LONG);
+    if (problem !== undefined) return isMore(found) ? "blank" : this.#refuse(problem, { key });
+    if (value === undefined) return this.#refuse(isMore(found) ? badPartReason(TOO_LONG) : TOO_LONG, { key });
     this.database = database;
     this.record = recordOf(this.line, key, RECORD_STRING, value, expiresAtMs, collection);
     return "record";
   }
 
-  #refuse(reason: string, leftOut?: string): "bad" {
+  #refuse(reason: string, about: Pick<BadLine, "leftOut" | "key"> = {}): "bad" {
     const partOf = this.#parser.continuedKey;
-    this.bad = { line: this.line, column: 0, reason, partOf, ...(leftOut === undefined ? {} : { leftOut }) };
+    this.bad = { line: this.line, column: 0, reason, partOf, ...about };
     return "bad";
   }
 }

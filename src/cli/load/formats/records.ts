@@ -101,6 +101,8 @@ export interface BadLine {
   readonly leftOut?: string;
   /** The key of the collection that it has further items of, where that can be told. */
   readonly partOf?: Bytes | undefined;
+  /** Named with the reason, in files of Redis: nobody finds a key there by its number. */
+  readonly key?: Bytes | undefined;
 }
 
 const QUOTE = 0x22;

@@ -437,7 +437,7 @@ test("commands of an append-only file are carried out in the order of each key",
   ].join("");
   const { status, out, err } = await load(["-", "--connect", server.address], input);
   assert.match(out, /^loaded 0 records \(0 replaced, 2 failed\) .*; carried out 706 commands\n$/);
-  assert.match(err, /^standard input:709: value is not an integer or out of range$/m);
+  assert.match(err, /^standard input:709: "sum": value is not an integer or out of range$/m);
   assert.match(err, /^left out, as there is nothing like it here: PFADD \(1\)$/m);
   assert.equal(status, 1);
   const client = connect(server.address);

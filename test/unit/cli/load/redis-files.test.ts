@@ -167,6 +167,21 @@ test("a snapshot's expiry keeps all its bits, and a key with one that is too lat
   assert.match(err, /^standard input:4: /m);
 });
 
+test("what fails is named by its key, as no editor finds a line in these files", async (t) => {
+  const { address } = await start(t);
+  // 0x4000 + 1,025 is the length of the key, and 9 MiB that of the value.
+  const longKey = `\0\x44\x01${"k".repeat(1_025)}${text("v")}`;
+  const largeValue = `\0${text("large")}\x80\0\x90\0\0${"x".repeat(9 * 2 ** 20)}`;
+  const snapshot = head("aof-base", 0) + longKey + largeValue + END;
+  const rest = commands("SET text v", "INCR text", "RENAME {a}old {a}new", "XGROUP CREATE text g 0");
+  const { err } = await load(address, snapshot + rest);
+  assert.match(err, /^standard input:1: "k{100}"…: the key is 1025 bytes; 1024 are the most$/m);
+  assert.match(err, /^standard input:2: "large": value of 9437184 bytes is larger than the limit/m);
+  assert.match(err, /^standard input:4: "text": value is not an integer/m);
+  assert.match(err, /^standard input:5: "{a}old": no such key$/m);
+  assert.match(err, /^standard input:6: "text": .*wrong kind of value$/m);
+});
+
 test("Ctrl-C does not hide a command whose outcome is unknown", async (t) => {
   const { address, client, data } = await start(t);
   const execute = data.execute.bind(data);
