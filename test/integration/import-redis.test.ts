@@ -172,3 +172,20 @@ test("a stream whose delivery count has overflowed fails alone", { skip }, async
   assert.equal(ended.err, '"odd": the delivery count of its entry 5-5 has overflowed\n');
   assert.deepEqual([ended.status, countsOf(ended)], [1, [1, 0, 0, 0, 1]]);
 });
+
+test("a key that expires later than any can here fails alone, and is told why", { skip }, async (t) => {
+  const { server, redis } = await startBoth(t);
+  const address = `127.0.0.1:${redis.port}`;
+  const channel = openChannel(address, { session: false });
+  t.after(() => channel.close());
+  const call = (...args: Argument[]) => requestOf(channel, args);
+  await call("SET", "latest", "v", "PXAT", Number.MAX_SAFE_INTEGER);
+  await call("SET", "text", "v", "PXAT", "9223372036854775807");
+  await call("SADD", "set", "m");
+  await call("PEXPIRE", "set", Number.MAX_SAFE_INTEGER);
+  const ended = await runMinikey(["import", `redis://${address}`, "--json", "--connect", server.address]);
+  const reason =
+    "it expires after the year 287396, which no key can here: give it an earlier expiry, or none";
+  assert.deepEqual(ended.err.trimEnd().split("\n").sort(), [`"set": ${reason}`, `"text": ${reason}`]);
+  assert.deepEqual([ended.status, countsOf(ended)], [1, [1, 0, 0, 0, 2]]);
+});

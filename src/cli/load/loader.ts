@@ -57,6 +57,10 @@ const RETRY_AFTER_MS = 100;
 /** How long a record waits for others to go with, when its partition has nothing else on its way. */
 const LINGER_MS = 10;
 
+/** Redis takes expiries up to 2^63 − 1 ms, and a node up to 2^53 − 1. */
+const EXPIRES_TOO_LATE =
+  "it expires after the year 287396, which no key can here: give it an earlier expiry, or none";
+
 export class Loader {
   /** The keyspace has other partitions than it was told: another loader would be faster. */
   isOutdated = false;
@@ -190,7 +194,7 @@ export class Loader {
         this.#release(partition, batch);
       });
       return;
-    } else this.#refuse(batch, reply.code === "VERSION_MISMATCH" ? CHANGED_MEANWHILE : reply.message);
+    } else this.#refuse(batch, reasonOf(batch, reply));
     this.#release(partition, batch);
   }
 
@@ -251,6 +255,12 @@ export class Loader {
     }
     this.#failure = { line, error: this.#failure?.error ?? error };
   }
+}
+
+/** Why a record was refused. Some errors of the node are about arguments that the user has never seen. */
+function reasonOf({ expiresAtMs }: Batch, { code, message }: MinikeyError): string {
+  if (expiresAtMs > Number.MAX_SAFE_INTEGER) return EXPIRES_TOO_LATE;
+  return code === "VERSION_MISMATCH" ? CHANGED_MEANWHILE : message;
 }
 
 /** One record goes by the command that everybody knows, so that a refusal is about that record. */

@@ -164,7 +164,7 @@ test("a snapshot's expiry keeps all its bits, and a key with one that is too lat
   const { out, err } = await load(address, head("aof-base", 0) + snapshot + END);
   await assertExpiries(client, { ...kept, late: -2, zero: -2, before: -2, never: -1 });
   assert.match(out, /1 failed/);
-  assert.match(err, /^standard input:4: /m);
+  assert.match(err, /^standard input:4: "late": it expires after the year 287396, /m);
 });
 
 test("what fails is named by its key, as no editor finds a line in these files", async (t) => {
