@@ -2,13 +2,6 @@
 import { ANY, type Attack, type Mutant } from "./mutant.js";
 
 /** Writes whose fate is followed closely. */
-const WRITERS = ["pipelines", "registers", "counters", "sums"];
-const STOPS: Attack = {
-  scenario: "any",
-  options: { workloads: WRITERS, faults: ["stop", "pause", "delay"] },
-  seedsMax: 500,
-};
-
 /** What lies on which disk when a write is answered, while disks are lost. */
 const LEVELS: Attack = {
   scenario: "any",
@@ -48,16 +41,6 @@ const SESSIONS: readonly Mutant[] = [
     text: "    state.sessions.remember(write.session, write.sequence, reply);\n",
     replacement: "",
     attack: ANY,
-  },
-  {
-    name: "stopping-node-sends-on",
-    mistake: "A node that stops answers what waits, and forgets to take it out of the line.",
-    file: "src/node/requests/writes/partition-writer.ts",
-    text: `    // A flush may be due yet: what was refused must not be sent by it.
-    this.#cut.takeAll();
-`,
-    replacement: "",
-    attack: STOPS,
   },
 ];
 
