@@ -54,7 +54,7 @@ const FALSE_RESP3 = latin1ToBytes("#f\r\n");
 
 /** Type, sign, 20 digits, line end. */
 const HEADER_BYTES_MAX = 24;
-/** A list with such a value gets room for all of its values at once: to grow by doubling would copy megabytes twice. */
+/** A list with such a value gets room for the rest of its values at once: to grow by doubling would copy megabytes twice. */
 const LARGE_BYTES = 16 * 1024;
 
 const roomForValuesIn = (items: readonly Reply[]): number =>
@@ -202,9 +202,10 @@ export class RespWriter {
     this.#makeRoom(HEADER_BYTES_MAX);
     this.#header(type, items.length);
     let hasRoom = false;
-    for (const item of items) {
+    for (let i = 0; i < items.length; i += 1) {
+      const item = items[i];
       if (!hasRoom && item instanceof Slice && item.end - item.start >= LARGE_BYTES) {
-        this.#makeRoom(roomForValuesIn(items));
+        this.#makeRoom(roomForValuesIn(items.slice(i)));
         hasRoom = true;
       }
       this.write(item, protocol);

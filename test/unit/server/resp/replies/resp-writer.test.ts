@@ -104,4 +104,14 @@ describe("a list of large values", () => {
     );
     assert.ok(writer.bytes.length < 901_000, `${writer.bytes.length} bytes`);
   });
+
+  it("gets no room for the values that are written already", () => {
+    const bytes = latin1ToBytes("x".repeat(100_000));
+    const writer = new RespWriter(1_200_000);
+    writer.write(
+      [...Array.from({ length: 100 }, () => new Slice(bytes, 0, 10_000)), new Slice(bytes, 0, 100_000)],
+      2,
+    );
+    assert.equal(writer.bytes.length, 1_200_000);
+  });
 });
