@@ -77,9 +77,19 @@ async function replaceFile(path: string, secrets: readonly Buffer[]): Promise<vo
     if (process.getuid?.() === 0) await chown(`${target}.new`, uid, gid);
     await rename(`${target}.new`, target);
     // The cluster is told next, and then accepts the old secret no more.
-    await syncDirectoryAt(dirname(target));
+    await syncWherePossible(dirname(target));
   } catch (error) {
     throw cannotWrite(path, error);
+  }
+}
+
+/** A directory that may not be read, or whose file system syncs none, must not keep a secret from ever being changed. */
+async function syncWherePossible(directory: string): Promise<void> {
+  try {
+    await syncDirectoryAt(directory);
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    if (code !== "EACCES" && code !== "EINVAL") throw error;
   }
 }
 
