@@ -1,7 +1,6 @@
 /** Mistakes in the node: sessions and retries, expiry, versions, membership, write levels. */
 import { ANY, type Attack, type Mutant } from "./mutant.js";
 
-/** Writes whose fate is followed closely. */
 /** What lies on which disk when a write is answered, while disks are lost. */
 const LEVELS: Attack = {
   scenario: "any",
