@@ -10,7 +10,7 @@ import { WireMap, type WireReply, WireSet } from "../../client/wire.js";
 import { formatDouble } from "../../commands/numbers/double-text.js";
 import { DoubleReply, Status, VerbatimReply } from "../../commands/reply.js";
 import { MinikeyError } from "../../core/errors.js";
-import { quoteText } from "./words.js";
+import { quoteBytes } from "../quote.js";
 
 export function formatHuman(reply: WireReply): string {
   return [...humanLines(reply)].join("\n");
@@ -66,20 +66,6 @@ function* numbered<T>(
       head = " ".repeat(head.length);
     }
   }
-}
-
-/** Text in quotes; what is not UTF-8 byte by byte. */
-function quoteBytes(bytes: Buffer): string {
-  const text = bytes.toString("utf8");
-  if (Buffer.from(text).equals(bytes)) return quoteText(text);
-  let quoted = "";
-  for (const byte of bytes) {
-    quoted +=
-      byte >= 0x20 && byte < 0x7f
-        ? quoteText(String.fromCodePoint(byte)).slice(1, -1)
-        : `\\x${byte.toString(16).padStart(2, "0")}`;
-  }
-  return `"${quoted}"`;
 }
 
 /** The value alone; a list has one item a line. Bytes come out as they are. */

@@ -6,6 +6,7 @@
  * `QUERY` and `COMPUTE` have a language of their own, with quotes of their own: what follows them is taken as it
  * was typed.
  */
+import { quoteText } from "../quote.js";
 
 const ESCAPES: Readonly<Record<string, number | undefined>> = { n: 10, r: 13, t: 9, b: 8, a: 7 };
 
@@ -105,27 +106,4 @@ const isSpace = (character: string): boolean => SPACE.test(character);
 /** A word as the shell reads it back: bare when that is safe, else in double quotes. */
 export function quoteWord(text: string): string {
   return /^[^\s"'\\]+$/.test(text) ? text : quoteText(text);
-}
-
-/** In double quotes, with escapes for what a terminal cannot show. */
-export function quoteText(text: string): string {
-  const escaped = text.replaceAll(/["\\\p{Cc}]/gu, (character) => {
-    switch (character) {
-      case "\n":
-        return String.raw`\n`;
-      case "\r":
-        return String.raw`\r`;
-      case "\t":
-        return String.raw`\t`;
-      case '"':
-      case "\\":
-        return `\\${character}`;
-      default:
-        // An escape is one byte, and a character may take two.
-        return Array.from(Buffer.from(character), (byte) => `\\x${byte.toString(16).padStart(2, "0")}`).join(
-          "",
-        );
-    }
-  });
-  return `"${escaped}"`;
 }

@@ -8,9 +8,10 @@
  *
  * Null is a key that is not there. A value that could be misread (an empty one, or the word null) is in quotes.
  */
+
 import type { MinikeyError } from "../../core/errors.js";
 import { reasonOf } from "../connection.js";
-import { quoteText } from "../shell/words.js";
+import { quoteText } from "../quote.js";
 import type { Expected, Value } from "./judge.js";
 import type { NodeName } from "./nodes.js";
 

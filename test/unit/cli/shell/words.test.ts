@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import * as fc from "fast-check";
-import { quoteText, quoteWord, splitWords } from "../../../../src/cli/shell/words.js";
+import { quoteText } from "../../../../src/cli/quote.js";
+import { quoteWord, splitWords } from "../../../../src/cli/shell/words.js";
 import { anyCharacter } from "../../../support/any-character.js";
 
 function words(line: string): string[] {
