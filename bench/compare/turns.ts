@@ -106,6 +106,12 @@ const LOADS: readonly Load[] = [
         client.multi(listOf(count, (i) => [`${command.toLowerCase()}Buffer`, `${i}`])).exec(),
     }),
   ),
+  {
+    name: "# `GET`s of 10 KB in one `MULTI`",
+    count: 5_000,
+    prepare: (client, count) => sendAll(count, (i) => client.set(`${i}`, JOB)),
+    run: (client, count) => client.multi(listOf(count, (i) => ["getBuffer", `${i}`])).exec(),
+  },
   { name: "`HGETALL` of # fields", count: 200_000, prepare: fillHash, run: (client) => client.hgetall("k") },
   {
     name: "the same by eight clients at once, of # fields",

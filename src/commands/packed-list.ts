@@ -4,9 +4,10 @@
  */
 import { ByteReader } from "../codec/byte-reader.js";
 import { ByteWriter } from "../codec/byte-writer.js";
-import { allocUnsafeBytes, type Bytes } from "../core/bytes.js";
+import { allocUnsafeBytes, type Bytes, pooledCopy } from "../core/bytes.js";
 import { joined } from "../core/lists.js";
 import {
+  DeferredSlice,
   type ListForm,
   LongList,
   MapReply,
@@ -14,6 +15,7 @@ import {
   ProtocolReply,
   type Reply,
   SetReply,
+  Slice,
 } from "./reply.js";
 import { decodeOwnReplyFrom, encodeReply, textBytesOf, valueBytesOf } from "./reply-encoding.js";
 
@@ -21,6 +23,8 @@ import { decodeOwnReplyFrom, encodeReply, textBytesOf, valueBytesOf } from "./re
 const ITEMS_MIN = 4;
 /** What an encoded item takes beside its value, on average at most: more is found room for. */
 const ITEM_HEAD_BYTES = 6;
+/** A shorter value takes less time to send than to set aside. */
+const DEFERRED_BYTES_MIN = 256;
 
 class PackedList extends LongList {
   override readonly textBytes: number;
@@ -51,7 +55,7 @@ function itemsIn(bytes: Bytes): (i: number) => Reply {
 
 /**
  * The same reply, packed if it is a list, a set, a map or a row of pairs. Of a short list, as a cursor and its items, and of an
- * `XREAD`, the parts are. It counts the same towards every limit.
+ * `XREAD`, the parts are. A long value is copied, and deferred. It counts the same towards every limit.
  */
 export function packed(reply: Reply): Reply {
   if (reply instanceof PairsReply)
@@ -60,8 +64,16 @@ export function packed(reply: Reply): Reply {
 }
 
 function packedRow(reply: Reply): Reply {
+  if (reply instanceof Slice) return deferred(reply);
   const row = rowOf(reply);
   return row === undefined || row[0].length < ITEMS_MIN ? reply : new PackedList(...row);
+}
+
+function deferred(value: Slice): Slice {
+  const { bytes, start, end } = value;
+  return end - start < DEFERRED_BYTES_MIN
+    ? value
+    : new DeferredSlice(pooledCopy(bytes, start, end), 0, end - start);
 }
 
 /** What `inForm` would make that reply of. */

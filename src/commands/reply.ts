@@ -32,6 +32,9 @@ export class Slice {
 /** Its bytes were put together for this reply, and stay as they are. */
 export class OwnSlice extends Slice {}
 
+/** One of many such values in a reply: as the items of a `LongList`, they are sent over several turns of the event loop. */
+export class DeferredSlice extends OwnSlice {}
+
 /** What items in a row are in RESP3. Those of a `map` and of `pairs` go two by two. In RESP2 all are a list. */
 export type ListForm = "list" | "set" | "map" | "pairs";
 

@@ -52,8 +52,8 @@ export interface PortableRun extends Pick<ScriptRun, "name" | "isReadOnly" | "em
 }
 
 /**
- * Thrown through all commands by what would hold up the event loop if it ran at once: a slow script, or a heavy `MULTI` that
- * has a script, however quick. It is to begin again, in steps.
+ * Thrown through all commands by what would hold up the event loop if it ran at once: a slow script, a heavy `MULTI` that
+ * has a script, however quick, or one that answers megabytes. It is to begin again, in steps.
  */
 export class TooLongForTurn extends Error {}
 

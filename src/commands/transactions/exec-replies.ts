@@ -3,43 +3,51 @@ import { GATHERED_BYTES_MAX } from "../../collections/byte-strings.js";
 import { MinikeyError } from "../../core/errors.js";
 import { COLLECTION_GROUPS } from "../collections/command.js";
 import { SHORT_ITEMS_MAX } from "../collections/item-replies.js";
-import { hasLongList } from "../long-lists.js";
 import { packed } from "../packed-list.js";
 import { ReadTooLarge } from "../read-size.js";
 import { PairsReply, type Reply } from "../reply.js";
 import { replyBytesOf } from "../reply-encoding.js";
+import { isSentInParts } from "../sent-in-parts.js";
 import type { CommandSpec } from "../types.js";
 
 /** Of all together: they are remembered until the origin has them. */
 const SIZE_BYTES_MAX = 64 * 1024 * 1024;
 /** Of each item in a list, beside its value. */
 const ITEM_BYTES = 64;
-/** So much is sent in one turn. The lists behind it are packed, and sent in parts. */
+/** So much is sent in one turn. The lists and values behind it are packed, and sent in parts. */
 const UNPACKED_BYTES_MAX = SHORT_ITEMS_MAX * ITEM_BYTES;
+/** So much is read and copied in some 3 ms. */
+const TURN_BYTES_MAX = 4 * 1024 * 1024;
 
 /** What it counts towards the limit. */
 export const sizeOfReply = (reply: Reply): number =>
   reply instanceof ReadTooLarge ? Number.POSITIVE_INFINITY : replyBytesOf(reply, ITEM_BYTES);
 
-/** Whether nobody looks into such replies on their way to the client, as a derived command does into others. */
-const isPassedOn = (group: CommandSpec["group"]): boolean =>
-  group === "scripting" || COLLECTION_GROUPS.has(group);
+/** Of the commands whose replies may be long. A derived command looks into no list of theirs that would be packed. */
+const PACKED_GROUPS: ReadonlySet<string> = new Set(["string", "json", "scripting", ...COLLECTION_GROUPS]);
 
 export class ExecReplies {
   readonly list: Reply[] = [];
+  readonly #earlierBytes: number;
   #sizeBytes: number;
 
   /** `earlierBytes`: of those in the slices before, as `sizeOfReply` has them. */
   constructor(earlierBytes: number) {
+    this.#earlierBytes = earlierBytes;
     this.#sizeBytes = earlierBytes;
+  }
+
+  /** Further ones had better be made in another turn of the event loop. */
+  get haveFilledTurn(): boolean {
+    return this.#sizeBytes - this.#earlierBytes > TURN_BYTES_MAX;
   }
 
   /** False when they are too long with it. */
   tryAdd({ group }: CommandSpec, reply: Reply): boolean {
-    const isPacked = this.#sizeBytes > UNPACKED_BYTES_MAX && isPassedOn(group);
+    const isPacked = this.#sizeBytes > UNPACKED_BYTES_MAX && PACKED_GROUPS.has(group);
     this.#sizeBytes += sizeOfReply(reply);
     if (this.#sizeBytes > SIZE_BYTES_MAX) return false;
-    this.list.push(isPacked && !hasLongList(reply) ? packed(reply) : reply);
+    this.list.push(isPacked && !isSentInParts(reply) ? packed(reply) : reply);
     return true;
   }
 }

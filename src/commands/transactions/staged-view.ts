@@ -24,6 +24,8 @@ export interface StagingTerms
   extends Pick<KeyValueView, "nowMs" | "valueBytesMax" | "scripts" | "scriptsMs"> {
   /** Absent above a partition, which does not know the keys of the others. */
   readonly listings?: Listings;
+  /** Whoever runs commands here catches `TooLongForTurn`, and begins again in steps. */
+  readonly mayBeginAgain?: boolean;
 }
 
 /** Answers the commands that list keys (key-listings.ts). */
@@ -55,6 +57,7 @@ export class StagedView implements KeyValueView {
   readonly valueBytesMax: number;
   readonly scripts: KeyValueView["scripts"];
   readonly scriptsMs: number | undefined;
+  readonly mayBeginAgain: boolean;
   events: KeyValueView["events"] = undefined;
   readonly #base: StagingBase;
   readonly #listings: Listings | undefined;
@@ -74,6 +77,7 @@ export class StagedView implements KeyValueView {
     this.scripts = terms.scripts;
     this.scriptsMs = terms.scriptsMs;
     this.valueBytesMax = terms.valueBytesMax;
+    this.mayBeginAgain = terms.mayBeginAgain === true;
     this.#base = base;
     this.#listings = terms.listings;
   }

@@ -23,6 +23,7 @@ import { lookupsOf, resolveAll } from "../look.js";
 import { lookAmong } from "../look-all.js";
 import type { Reply } from "../reply.js";
 import { runCommand, runInSteps } from "../run.js";
+import { TooLongForTurn } from "../script-runner.js";
 import { SCRIPT_RUN, scriptSteps } from "../scripting.js";
 import { command, ONE_KEY } from "../spec.js";
 import {
@@ -139,7 +140,7 @@ function* inSlices(args: Args, lookup: OpcodeLookup): Slices {
   return replies;
 }
 
-/** An error in place of all replies when these are too long. `earlierBytes`: as `ExecReplies` takes them. */
+/** An error in place of all replies when these are too long. `earlierBytes`: as `ExecReplies` takes them. May throw `TooLongForTurn`. */
 function runEach(
   view: KeyValueView,
   commands: readonly BundledCommand[],
@@ -147,6 +148,8 @@ function runEach(
 ): Reply[] | MinikeyError {
   const replies = new ExecReplies(earlierBytes);
   for (const { spec, args } of commands) {
+    if (replies.haveFilledTurn && view instanceof StagedView && view.mayBeginAgain)
+      throw new TooLongForTurn();
     if (!replies.tryAdd(spec, runInTransaction(spec, view, args))) return tooLongReplies();
   }
   return replies.list;

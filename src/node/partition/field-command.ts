@@ -90,18 +90,19 @@ function runFields(view: StoreView, args: Args): Reply {
   const asked: number[] = [];
   for (let i = 1; i < args.count; i += 2) {
     const key = args.key(i);
-    if (!entries.has(key)) entries.set(key, view.get(key));
-    const entry = entries.get(key);
-    if (entry === undefined) {
-      replies.push(view.absentSince(key));
+    const { known, path } = placeAt(args, i + 1);
+    // Its value, which may be large, stays where it is.
+    if (known !== NOT_KNOWN && view.versionOf(key) === known) {
+      replies.push([known]);
       continue;
     }
-    const { known, path } = placeAt(args, i + 1);
-    if (entry.version !== known) {
+    if (!entries.has(key)) entries.set(key, view.get(key));
+    const entry = entries.get(key);
+    if (entry !== undefined) {
       asked.push(replies.length);
       lookups.push({ entry, path });
     }
-    replies.push([entry.version]);
+    replies.push(entry === undefined ? view.absentSince(key) : null);
   }
   for (const [i, found] of findAll(lookups).entries())
     replies[asked[i]] = fieldReply(lookups[i].entry, found);

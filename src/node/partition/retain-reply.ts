@@ -1,8 +1,8 @@
 /** Replies that are kept for longer than the turn in which they came. */
 import { ByteWriter } from "../../codec/byte-writer.js";
-import { hasLongList } from "../../commands/long-lists.js";
 import { READ_BYTES_MAX, ReadTooLarge } from "../../commands/read-size.js";
 import {
+  DeferredSlice,
   DoubleReply,
   LongList,
   MapReply,
@@ -13,6 +13,7 @@ import {
   Status,
 } from "../../commands/reply.js";
 import { decodeOwnReply, encodeReply, valueBytesOf } from "../../commands/reply-encoding.js";
+import { isSentInParts } from "../../commands/sent-in-parts.js";
 import { allocOwnBytes, allocUnsafeBytes, copyBytes, copyInto, EMPTY_BYTES } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 
@@ -25,12 +26,12 @@ const SNUG_TIMES = 1.25;
 
 /** The same reply, with memory of its own: one piece for all values in it. */
 export function retainReply(reply: Reply): Reply {
-  if (reply instanceof Slice) {
+  if (reply instanceof Slice && !(reply instanceof DeferredSlice)) {
     const copy = copyBytes(reply.bytes, reply.start, reply.end);
     return new Slice(copy, 0, copy.length);
   }
   if (isAlone(reply) || (Array.isArray(reply) && reply.every(isAlone))) return reply;
-  if (hasLongList(reply)) return retainParts(reply);
+  if (isSentInParts(reply)) return retainParts(reply);
   const writer = new ByteWriter(16 + valueBytesOf(reply, ITEM_BYTES), allocUnsafeBytes);
   encodeReply(writer, reply);
   const { bytes, length } = writer;
@@ -51,7 +52,7 @@ export class BatchReplies {
   #copiedBytes = 0;
 
   retain(reply: Reply): Reply {
-    if (reply === OK || typeof reply !== "object") return reply;
+    if (reply === OK || typeof reply !== "object" || reply instanceof DeferredSlice) return reply;
     const isShared = reply instanceof Slice && reply.end - reply.start <= SHARED_BYTES_MAX;
     return isShared ? this.#copy(reply) : retainReply(reply);
   }
@@ -79,11 +80,12 @@ export function newReadRetainer(sizeBytesMax = READ_BYTES_MAX): (reply: Reply) =
   };
 }
 
-/** Its long lists need no copy. */
+/** Its long lists and deferred values need no copy. */
 function retainParts(reply: Reply): Reply {
   if (reply instanceof PairsReply) return new PairsReply(retainPairs(reply.pairs));
   if (reply instanceof MapReply) return new MapReply(retainPairs(reply.entries));
-  return (reply as readonly Reply[]).map(retainReply);
+  const items = new BatchReplies();
+  return (reply as readonly Reply[]).map((item) => items.retain(item));
 }
 
 const retainPairs = (pairs: MapReply["entries"]): MapReply["entries"] =>
@@ -96,4 +98,5 @@ const isAlone = (reply: Reply): boolean =>
   reply instanceof Status ||
   reply instanceof DoubleReply ||
   reply instanceof LongList ||
+  reply instanceof DeferredSlice ||
   reply instanceof MinikeyError;

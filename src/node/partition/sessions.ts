@@ -14,9 +14,9 @@
  */
 import type { ByteReader } from "../../codec/byte-reader.js";
 import { ByteWriter } from "../../codec/byte-writer.js";
-import { hasLongList } from "../../commands/long-lists.js";
 import { type Reply, Slice } from "../../commands/reply.js";
 import { decodeReplyFrom, encodeReply, valueBytesOf } from "../../commands/reply-encoding.js";
+import { isSentInParts } from "../../commands/sent-in-parts.js";
 import type { Bytes } from "../../core/bytes.js";
 import { MinikeyError } from "../../core/errors.js";
 import { RecentlyUsed } from "../../core/recently-used.js";
@@ -79,7 +79,7 @@ export function forgetReplies({ replies, closed, lastSequence }: OriginSession, 
 
 /** Whether checkpoints had better wait for its acknowledgement. Not for a pop of hundreds: a steady consumer always has one open. */
 export const isSlowToEncode = (reply: Reply): boolean =>
-  hasLongList(reply) && valueBytesOf(reply, SLOW_ITEM_BYTES) > SLOW_BYTES;
+  isSentInParts(reply) && valueBytesOf(reply, SLOW_ITEM_BYTES) > SLOW_BYTES;
 
 interface ClientSession {
   /** Replies of numbers up to here are forgotten: a repeat of one is refused. */

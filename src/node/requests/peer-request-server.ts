@@ -4,9 +4,9 @@
  */
 
 import { FRAME_BYTES_MAX } from "../../codec/frame.js";
-import { hasLongList } from "../../commands/long-lists.js";
 import type { Reply } from "../../commands/reply.js";
 import { valueBytesOf } from "../../commands/reply-encoding.js";
+import { isSentInParts } from "../../commands/sent-in-parts.js";
 import type { Bytes } from "../../core/bytes.js";
 import type { GroupId, NodeId } from "../../core/ids.js";
 import { readBatchHeader } from "../partition/batch.js";
@@ -130,7 +130,7 @@ export class PeerRequestServer {
 const ITEM_BYTES = 32;
 
 const isWorthFetching = (replies: readonly Reply[]): boolean =>
-  hasLongList(replies) && valueBytesOf(replies, ITEM_BYTES) > ANSWERED_BYTES_MAX;
+  isSentInParts(replies) && valueBytesOf(replies, ITEM_BYTES) > ANSWERED_BYTES_MAX;
 
 /** Of one reply: with the megabyte of those before it, it fits into a frame. */
 const FORWARDED_BYTES_MAX = FRAME_BYTES_MAX - 2 * ANSWERED_BYTES_MAX;

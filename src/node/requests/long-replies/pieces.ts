@@ -16,10 +16,10 @@ import { ByteWriter } from "../../../codec/byte-writer.js";
 import { FRAME_BYTES_MAX } from "../../../codec/frame.js";
 import { GATHERED_BYTES_MAX } from "../../../collections/byte-strings.js";
 import { itemsOf } from "../../../commands/collections/list-parts.js";
-import { hasLongList } from "../../../commands/long-lists.js";
 import { ReadTooLarge } from "../../../commands/read-size.js";
-import { LongList, OwnSlice, PairsReply, type Reply } from "../../../commands/reply.js";
+import { DeferredSlice, LongList, OwnSlice, PairsReply, type Reply } from "../../../commands/reply.js";
 import { decodeReply, decodeReplyFrom, encodeReply, valueBytesOf } from "../../../commands/reply-encoding.js";
+import { isSentInParts } from "../../../commands/sent-in-parts.js";
 import { allocUnsafeBytes, type Bytes, copyInto } from "../../../core/bytes.js";
 import { listOf } from "../../../core/lists.js";
 
@@ -71,7 +71,7 @@ export class PieceWriter {
 
   #outline(reply: Reply, depth: number): void {
     const writer = this.#writer;
-    const nested = depth === 0 || (depth < DEPTH_MAX && hasLongList(reply)) ? nestedIn(reply) : undefined;
+    const nested = depth === 0 || (depth < DEPTH_MAX && isSentInParts(reply)) ? nestedIn(reply) : undefined;
     if (nested !== undefined) {
       writer.u8(nested.tag);
       writer.varint(nested.count);
@@ -172,7 +172,7 @@ export class PieceReader {
     return new LongList(length, valueBytes, itemsOf(sections), form, innerItems);
   }
 
-  #value(outline: ByteReader): OwnSlice {
+  #value(outline: ByteReader): DeferredSlice {
     const sizeBytes = outline.varint();
     if (sizeBytes > GATHERED_BYTES_MAX) throw outline.error(`${sizeBytes} bytes announced`);
     const bytes = allocUnsafeBytes(sizeBytes);
@@ -184,7 +184,7 @@ export class PieceReader {
       end += section.length;
       return end === sizeBytes;
     });
-    return new OwnSlice(bytes, 0, sizeBytes);
+    return new DeferredSlice(bytes, 0, sizeBytes);
   }
 }
 

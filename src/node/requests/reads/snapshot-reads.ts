@@ -43,7 +43,7 @@ import type { PathList } from "../../../document/path-list.js";
 import type { Clock } from "../../../ports/clock.js";
 import type { Route } from "../../cluster/router.js";
 import { answerAt, fieldArgs, KV_FIELD, revisionOf } from "../../partition/field-command.js";
-import type { ReplySink } from "../../protocol/database.js";
+import type { ReadOwner, ReplySink } from "../../protocol/database.js";
 import { asReply, refusalError } from "../../protocol/refusal.js";
 import { STARVING_MS } from "../lulls.js";
 import { MOVED } from "../moved-commands.js";
@@ -165,6 +165,8 @@ class SnapshotRead {
   #route: Route;
   readonly #keeps: boolean;
   readonly #host: SnapshotHost;
+  /** All parts have one share of a turn (reply-budget.ts). */
+  readonly #owner: ReadOwner = {};
   #parts: Part[] = [];
   readonly #results: (Looked | undefined)[];
   readonly #startMs: number;
@@ -212,6 +214,7 @@ class SnapshotRead {
       floor,
       revision: NO_FLOOR,
       changedAt: 0,
+      owner: this.#owner,
       follows: isBehind ? context : undefined,
       onReply: (reply) => this.#onReply(part, reply),
     };

@@ -111,7 +111,7 @@ export class CommandTransaction implements Transaction {
       this.#lastReply = this.#log.recordAttempt(view, () => runInTransaction(spec, view, args));
       return this.#lastReply;
     } catch (error) {
-      this.isLong ||= error instanceof TooLongForTurn;
+      this.isLong ||= error instanceof TooLongForTurn && spec.steps === undefined;
       throw error;
     }
   }
@@ -129,10 +129,15 @@ export class CommandTransaction implements Transaction {
     this.#lastReply = undefined;
   }
 
+  get slowSteps(): Transaction["slowSteps"] {
+    const { spec, args } = this.#asked;
+    return spec.steps && ((view) => this.#steps(view, runInSteps(spec, view, args)));
+  }
+
   stepsOn(view: StagedView): Work<Reply> | undefined {
     const { spec, args } = this.#asked;
     if (spec.steps !== undefined && weightOn(view, spec, args) > TURN_WEIGHT_MAX)
-      return this.#steps(view, runInSteps(spec, view, args));
+      return this.slowSteps?.(view);
     // An `XREAD` over partitions.
     if (spec.readInSteps !== undefined && weightOfRange(view, spec, args) > TURN_WEIGHT_MAX)
       return this.#steps(view, readLong(spec, view, args));

@@ -52,7 +52,9 @@ export interface Transaction extends TransactionSink {
   onRepeat(): void;
   /** In place of `run`, where that would take more than a turn on this data; else undefined. */
   stepsOn(view: StagedView): Work<Reply> | undefined;
-  /** Too long for a turn: it was sent so, or `run` has thrown `TooLongForTurn`. */
+  /** In place of `run`, when that has thrown `TooLongForTurn`. */
+  readonly slowSteps?: ((view: StagedView) => Work<Reply>) | undefined;
+  /** Too long for a turn: it was sent so, or `run` has thrown `TooLongForTurn` and it has no `slowSteps`. */
   readonly isLong: boolean;
   /** Of such a one, in place of `run`: from its start, each time. */
   slices(): Slices;

@@ -28,10 +28,7 @@ import { TransactionSource } from "./transaction-source.js";
 /** What runs on a view of its own: a transaction, or a slice of a long one. Each run notes what it wants, and its reply. */
 export interface Step {
   readonly transaction: Pick<Transaction, "run" | "findsKeys"> &
-    Partial<Pick<Transaction, "stepsOn" | "mayWrite" | "numbered" | "onRepeat">> & {
-      /** In place of `run`, when that has thrown `TooLongForTurn`. */
-      readonly slowSteps?: ((view: StagedView) => Work<Reply>) | undefined;
-    };
+    Partial<Pick<Transaction, "stepsOn" | "slowSteps" | "mayWrite" | "numbered" | "onRepeat">>;
   keys: readonly Key[];
   listed: Prefixes;
   reply: Reply;
@@ -104,7 +101,7 @@ export class TransactionStage {
     this.draft = new Draft(this.source);
     this.replies = new StagedReplies(this.source);
     this.listings = new KeyListings(new FetchedListings(lister, this.source), this.draft);
-    this.#terms = { nowMs, valueBytesMax, scripts, listings: this.listings };
+    this.#terms = { nowMs, valueBytesMax, scripts, listings: this.listings, mayBeginAgain: true };
   }
 
   /** These keys are locked for the round, and these prefixes guarded. */

@@ -4,13 +4,15 @@ import type { AdmissionRules } from "../../../commands/check.js";
 import type { Derivation } from "../../../commands/derived/derivation.js";
 import { deriverOf } from "../../../commands/derived/table.js";
 import { malformedAnswer } from "../../../commands/errors.js";
+import { packed } from "../../../commands/packed-list.js";
 import { checkPublish } from "../../../commands/pubsub.js";
-import { NO_LIST, OK, type Reply } from "../../../commands/reply.js";
+import { NO_LIST, OK, type Reply, Slice } from "../../../commands/reply.js";
 import type { Publication } from "../../../commands/script-runner.js";
 import { SCRIPT_RUN } from "../../../commands/scripting.js";
 import { admitted, askedBy } from "../../../commands/transactions/admitted.js";
 import { Bundle, type BundledCommand } from "../../../commands/transactions/bundle.js";
 import { MinikeyError } from "../../../core/errors.js";
+import type { Work } from "../../../core/work.js";
 import { asErrorOfRead } from "../../../node/protocol/refusal.js";
 import type { Outbox } from "../forwarded.js";
 import type { Session } from "../session.js";
@@ -26,10 +28,15 @@ import { TransactionMessages } from "./transaction-messages.js";
 /** Carries out a command of the node itself; errors are replies, too. */
 export type RunLocal = (services: LocalServices, client: Client, queued: QueuedCommand) => Reply;
 
+interface DerivedAnswer {
+  readonly from: number;
+  readonly derivation: Derivation;
+}
+
 /** To a command: its place among the data's replies, those that it is derived from, its message, or a reply that is made when they are there. */
 type Answer =
   | { readonly at: number; readonly evaluation: Evaluation | undefined }
-  | { readonly from: number; readonly derivation: Derivation }
+  | DerivedAnswer
   | { readonly publication: Publication }
   | { readonly make: () => Reply };
 
@@ -39,9 +46,12 @@ const WITHOUT_EFFECT: ReadonlySet<string> = new Set(["SELECT", "UNWATCH"]);
 /** Later commands may run the script that is loaded; and a `SUBSCRIBE` behind `EXEC` would change the reply to a `PING`. */
 const EARLY: ReadonlySet<string> = new Set(["SCRIPT", "PING"]);
 
+export const isDerived = ({ spec, args }: QueuedCommand): boolean =>
+  spec.routing === "local" && deriverOf(spec, args) !== undefined;
+
 /** Not a command of the node itself. */
-export const isForData = ({ spec, args }: QueuedCommand): boolean =>
-  spec.routing !== "local" || isEvaluation(spec) || deriverOf(spec, args) !== undefined;
+export const isForData = (queued: QueuedCommand): boolean =>
+  queued.spec.routing !== "local" || isEvaluation(queued.spec) || isDerived(queued);
 
 /** Carried out when the data has answered, it could undo what was sent behind `EXEC`, or not be seen by that. */
 export const changesSettings = ({ spec }: QueuedCommand): boolean =>
@@ -142,6 +152,18 @@ export class Execution {
     return { at: this.#bundled - 1, evaluation };
   }
 
+  /** Before `finish`, where there are many: makes the replies of the derived commands, each in a step. */
+  *derive(reply: Reply): Work {
+    if (!Array.isArray(reply)) return;
+    for (const [i, answer] of this.#answers.entries()) {
+      if (!("derivation" in answer)) continue;
+      const derived = answer.derivation.answer(repliesFor(answer, reply));
+      const kept = derived instanceof Slice ? packed(derived) : derived;
+      this.#answers[i] = { make: () => kept };
+      yield;
+    }
+  }
+
   /** The reply to `EXEC`. `reply`: of the data, to the bundle. */
   finish(reply: Reply, outbox?: Outbox): Reply {
     const replies = this.#repliesTo(this.#answers, reply, outbox);
@@ -175,10 +197,7 @@ export class Execution {
     const all = answers.map((answer) => {
       if ("make" in answer) return answer.make();
       if ("publication" in answer) return messages.add(answer.publication);
-      if ("derivation" in answer) {
-        const { from, derivation } = answer;
-        return derivation.answer(replies.slice(from, from + derivation.asks.length));
-      }
+      if ("derivation" in answer) return answer.derivation.answer(repliesFor(answer, replies));
       const own = replies[answer.at];
       if (answer.evaluation === undefined) return own;
       messages.flush();
@@ -188,6 +207,9 @@ export class Execution {
     return all;
   }
 }
+
+const repliesFor = ({ from, derivation }: DerivedAnswer, replies: readonly Reply[]): readonly Reply[] =>
+  replies.slice(from, from + derivation.asks.length);
 
 /** Throws `MinikeyError` for one that is refused. */
 function publicationOf({ spec, args }: QueuedCommand): Publication {

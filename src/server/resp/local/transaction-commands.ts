@@ -3,7 +3,7 @@
  * command (`commands/transactions/transact.ts`). Source: Redis 7.0, `multi.c`.
  *
  * An EXEC has its place among the other commands of its connection, as any write, and later ones go on meanwhile. They
- * wait when it is long, has an `INFO`, `CLIENT` or `CONFIG`, or a watched key was not there.
+ * wait when it is long, has an `INFO`, `CLIENT` or `CONFIG` or many `DUMP`s, or a watched key was not there.
  *
  * A version tells whether a key has changed, and one that is not there has none. So it is asked first whether it has been
  * absent all the time: what the client has read of it since WATCH then holds, and in the transaction it must still be absent.
@@ -23,6 +23,7 @@ import { type Args, makeArgs } from "../../../commands/types.js";
 import { allocUnsafeBytes, type Key } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";
 import { pause } from "../../../core/pause.js";
+import type { Work } from "../../../core/work.js";
 import type { RequestContext } from "../../../node/protocol/database.js";
 import { selectedKeyspace, selectedNumber } from "../../../node/protocol/select-number.js";
 import type { Clock } from "../../../ports/clock.js";
@@ -31,7 +32,7 @@ import { Forwarded, type Outbox } from "../forwarded.js";
 import { InTurn } from "../replies/in-turn.js";
 import { ofOneKeyspace, type QueuedCommand, type Transaction } from "../transaction.js";
 import { ask, askThis } from "./ask.js";
-import { changesSettings, Execution, isForData, isInfo, type RunLocal } from "./execution.js";
+import { changesSettings, Execution, isDerived, isForData, isInfo, type RunLocal } from "./execution.js";
 import { isEvaluation } from "./script-commands.js";
 import type { Client, LocalHandler, LocalServices } from "./services.js";
 
@@ -122,14 +123,19 @@ const exec =
     const { bundle } = execution;
     for (const [key, version] of watched) bundle.expect(key, version);
     const waits =
-      absentOf(transaction).length > 0 || awaitsScripts(services, transaction) || commands.some(holdsUp);
+      absentOf(transaction).length > 0 || awaitsScripts(services, transaction) || holdUp(commands);
     if (isLong || waits) return execInSteps(services, client, transaction, execution);
     for (const command of commands) execution.add(command);
     if (!bundle.isEmpty && !execution.hasLocalCommands) return new ForwardedExec(execution);
     return forData.length < commands.length ? execInTurn(services, client, execution) : execution.finish([]);
   };
 
-const holdsUp = (command: QueuedCommand): boolean => isInfo(command) || changesSettings(command);
+/** Of more, the replies may take several turns to make. Tools that move keys pipeline transactions with one `DUMP` each. */
+const DERIVED_AT_ONCE_MAX = 4;
+
+const holdUp = (commands: readonly QueuedCommand[]): boolean =>
+  commands.some((command) => isInfo(command) || changesSettings(command)) ||
+  (commands.length > DERIVED_AT_ONCE_MAX && commands.filter(isDerived).length > DERIVED_AT_ONCE_MAX);
 
 /** Of commands that are all the data's, or messages: these leave as those of scripts do, with the data's reply. */
 class ForwardedExec extends Forwarded {
@@ -186,6 +192,7 @@ async function execInSteps(
   if (absent.length > 0 && !(await areStillAbsent(services, context, absent))) return NO_LIST;
   await addInTurns(services.clock, commands, execution);
   const reply = execution.bundle.isEmpty ? [] : await askForBundle(services, context, transaction, execution);
+  await inTurns(services.clock, execution.derive(reply));
   // What it tells others is to come behind all earlier writes and messages of the connection.
   await earlier;
   return execution.finish(reply);
@@ -221,6 +228,18 @@ async function addInTurns(
     }
     execution.add(command);
     work += workOf(command);
+  }
+}
+
+const TURN_MS = 5;
+
+/** Its first steps are taken at once. */
+async function inTurns(clock: Clock, work: Work): Promise<void> {
+  let endMs = clock.monotonicMs() + TURN_MS;
+  while (work.next().done !== true) {
+    if (clock.monotonicMs() < endMs) continue;
+    await pause(clock, 0);
+    endMs = clock.monotonicMs() + TURN_MS;
   }
 }
 

@@ -1,9 +1,17 @@
 /**
- * A reply with long lists, written part by part: a part a turn of the event loop, so that other clients get theirs.
- * What lies around the lists is encoded at once, as its memory may be gone later.
+ * A reply with long lists or deferred values, written part by part: a part a turn of the event loop, so that other clients get theirs.
+ * What lies around these is encoded at once, as its memory may be gone later.
  */
-import { hasLongList } from "../../../commands/long-lists.js";
-import { type ListForm, LongList, MapReply, ProtocolReply, type Reply } from "../../../commands/reply.js";
+
+import {
+  DeferredSlice,
+  type ListForm,
+  LongList,
+  MapReply,
+  ProtocolReply,
+  type Reply,
+} from "../../../commands/reply.js";
+import { isSentInParts } from "../../../commands/sent-in-parts.js";
 import type { Bytes } from "../../../core/bytes.js";
 import { Queue } from "../../../core/queue.js";
 import { estimateReplyBytes } from "./reply-size.js";
@@ -25,7 +33,7 @@ export class Part {
   }
 }
 
-/** A long list, and how much of it is written. */
+/** A long list, or a deferred value as its one item, and how much of it is written. */
 interface Section {
   /** Of `#around`, what comes before the list. */
   readonly beforeEnd: number;
@@ -53,24 +61,29 @@ export class LongReply {
 
   /** Undefined when the reply can be written at once. */
   static of(reply: Reply, protocol: Protocol): LongReply | undefined {
-    return hasLongList(reply) ? new LongReply(reply, protocol) : undefined;
+    return isSentInParts(reply) ? new LongReply(reply, protocol) : undefined;
   }
 
   #add(reply: Reply): void {
     const around = this.#around;
     const isResp3 = this.#protocol === 3;
-    if (!hasLongList(reply)) around.write(reply, this.#protocol);
+    if (!isSentInParts(reply)) around.write(reply, this.#protocol);
     else if (reply instanceof ProtocolReply) this.#add(isResp3 ? reply.resp3 : reply.resp2);
+    else if (reply instanceof DeferredSlice) this.#addSection(new LongList(1, 0, () => reply), "list");
     else if (reply instanceof LongList) {
       const form = isResp3 ? reply.form : "list";
       around.beginForm(reply.length, form);
-      this.#sections.push({ beforeEnd: around.length, list: reply, form, next: 0 });
+      this.#addSection(reply, form);
     } else {
       const isMap = reply instanceof MapReply;
       const items = isMap ? reply.entries.flatMap((pair) => pair) : (reply as readonly Reply[]);
       around.beginForm(items.length, isMap && isResp3 ? "map" : "list");
       for (const item of items) this.#add(item);
     }
+  }
+
+  #addSection(list: LongList, form: ListForm): void {
+    this.#sections.push({ beforeEnd: this.#around.length, list, form, next: 0 });
   }
 
   /** Writes as much as `part` has room for. Returns whether that was all. */

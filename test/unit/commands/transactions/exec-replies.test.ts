@@ -1,18 +1,19 @@
-/** Of a transaction with many ranges, the later replies are packed. Nothing tells that but the time they take. */
+/** Of a transaction with many ranges or values, the later replies are packed. Nothing tells that but the time they take. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { NOTHING_WATCHED, transactionWords } from "../../../../sim/workloads/transfers.js";
 import { ByteWriter } from "../../../../src/codec/byte-writer.js";
-import { hasLongList } from "../../../../src/commands/long-lists.js";
 import { packed } from "../../../../src/commands/packed-list.js";
 import { inForm, LongList, ProtocolReply, type Reply, Slice } from "../../../../src/commands/reply.js";
 import { encodeReply, replyBytesOf, valueBytesOf } from "../../../../src/commands/reply-encoding.js";
 import { runCommand } from "../../../../src/commands/run.js";
+import { isSentInParts } from "../../../../src/commands/sent-in-parts.js";
 import { specOf } from "../../../../src/commands/table.js";
 import { makeArgs } from "../../../../src/commands/types.js";
 import { weightOn } from "../../../../src/commands/weight.js";
 import { latin1ToBytes } from "../../../../src/core/bytes.js";
 import { listOf } from "../../../../src/core/lists.js";
+import { retainReply } from "../../../../src/node/partition/retain-reply.js";
 import { LongReply } from "../../../../src/server/resp/replies/long-reply.js";
 import { estimateReplyBytes } from "../../../../src/server/resp/replies/reply-size.js";
 import { type Protocol, RespWriter } from "../../../../src/server/resp/replies/resp-writer.js";
@@ -93,7 +94,7 @@ for (const [line, items] of Object.entries(RANGES)) {
       [0, 64].flatMap((itemBytes) => [valueBytesOf(form, itemBytes), replyBytesOf(form, itemBytes)]),
       [sent(form, 2).text, sent(form, 3).text],
     ];
-    assert.ok(hasLongList(packed(reply)));
+    assert.ok(isSentInParts(packed(reply)));
     assert.deepEqual(factsOf(packed(reply)), factsOf(reply));
   });
 }
@@ -146,7 +147,7 @@ test("two forms of a reply that differ in more than pairs stay as they are", () 
 });
 
 test("the replies to a few ranges are sent at once", () => {
-  assert.equal(hasLongList(run(multi(Object.keys(RANGES)))), false);
+  assert.equal(isSentInParts(run(multi(Object.keys(RANGES)))), false);
 });
 
 for (const protocol of [2, 3] as const) {
@@ -158,3 +159,31 @@ for (const protocol of [2, 3] as const) {
     assert.ok(parts >= 7 && parts <= 14, `${parts} parts`);
   });
 }
+
+const VALUES = listOf(40, (i) => `${i}:`.padEnd(i % 2 === 0 ? 100_000 : 10, "v"));
+for (const [i, value] of VALUES.entries()) run(["SET", `value${i}`, value]);
+run(["JSON.SET", "document", "$", JSON.stringify(VALUES[0])]);
+
+for (const [what, lineAt] of Object.entries({
+  GETs: (i: number) => `GET value${i}`,
+  "short MGETs": (i: number) => `MGET value${i} none`,
+  "long MGETs": (i: number) => `MGET none none value${i} none`,
+  "JSON.GETs": (i: number) => (i % 2 === 0 ? "JSON.GET document" : "TYPE document"),
+})) {
+  test(`the values of ${what} are sent in parts, also when the reply is kept first`, () => {
+    const lines = VALUES.map((_, i) => lineAt(i));
+    const each = lines.map((line) => run(line.split(" ")));
+    const { text, parts } = sent(retainReply(run(multi(lines))), 2);
+    assert.ok(text === sent(each, 2).text);
+    assert.equal(parts, 4);
+  });
+}
+
+test("a deferred value has memory of its own, and is not copied again to be kept", () => {
+  const bytes = latin1ToBytes("v".repeat(1_000));
+  const value = packed(new Slice(bytes, 0, 300));
+  bytes.fill(0);
+  assert.equal(sent(value, 2).text, `$300\r\n${"v".repeat(300)}\r\n`);
+  assert.equal(retainReply(value), value);
+  assert.equal((retainReply([value, new Slice(bytes, 0, 1)]) as Reply[])[0], value);
+});

@@ -2,9 +2,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { transactionWords } from "../../../../sim/workloads/transfers.js";
-import { hasLongList } from "../../../../src/commands/long-lists.js";
 import { LongList, type Reply, Slice, Status, VerbatimReply } from "../../../../src/commands/reply.js";
 import { replyBytesOf, valueBytesOf } from "../../../../src/commands/reply-encoding.js";
+import { isSentInParts } from "../../../../src/commands/sent-in-parts.js";
 import { MinikeyError } from "../../../../src/core/errors.js";
 import { atOnce } from "../../../../src/core/work.js";
 import { plain } from "../../../support/commands.js";
@@ -70,7 +70,7 @@ test("a replica keeps hundreds of popped items as one list, and a few as they ar
     "ZMPOP 1 z MAX COUNT #",
   ]) {
     const areLong = [100, 300].map((count) =>
-      hasLongList(write(multi(pop.replace("#", `${count}`).split(" ")))),
+      isSentInParts(write(multi(pop.replace("#", `${count}`).split(" ")))),
     );
     assert.deepEqual(areLong, [false, true], pop);
   }

@@ -3,6 +3,7 @@ import { connect } from "node:net";
 import { after, before, describe, it } from "node:test";
 import { COMMANDS } from "../../../../src/commands/table.js";
 import { makeArgs } from "../../../../src/commands/types.js";
+import { Crc64 } from "../../../../src/core/crc64.js";
 import { MinikeyError } from "../../../../src/core/errors.js";
 import { keyspaceId } from "../../../../src/core/ids.js";
 import { systemClock } from "../../../../src/platform/clock.js";
@@ -308,6 +309,25 @@ describe("MULTI", () => {
     const replies = await repliesTo("MULTI", ...Array.from({ length: 2_000 }, () => cheap).flat(), "EXEC");
     assert.match(replies.at(-1)!.slice(0, 10), /^\*8000\r\n/);
     assert.equal(replies.at(-1)!.includes("-ERR"), false);
+  });
+
+  it("makes the replies of many DUMPs over several turns", async (t) => {
+    const set = `SET k ${"v".repeat(500)}`;
+    const [, dump] = await repliesTo(set, "DUMP k");
+    const add = Reflect.get(Crc64.prototype, "add");
+    let [inTurn, most] = [0, 0];
+    t.mock.method(Crc64.prototype, "add", function (this: Crc64, ...args: Parameters<Crc64["add"]>) {
+      if (inTurn === 0) setImmediate(() => (inTurn = 0));
+      inTurn += 1;
+      most = Math.max(most, inTurn);
+      // As long as the checksum of a megabyte takes.
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 3);
+      return add.apply(this, args);
+    });
+    const dumps = Array.from({ length: 12 }, () => "DUMP k");
+    const replies = await repliesTo(set, "MULTI", ...dumps, "DUMP none", "DEL k", "EXEC", "EXISTS k");
+    assert.deepEqual(replies.slice(-2), [`*14\r\n${dump.repeat(12)}$-1\r\n:1\r\n`, ":0\r\n"]);
+    assert.ok(most > 0 && most <= 4, `${most} in one turn`);
   });
 
   it("holds 262,144 commands at most, of which a few thousand are taken in a turn", async (t) => {

@@ -20,7 +20,7 @@ import type { ReplySink } from "../../../../../src/node/protocol/database.js";
 
 import { Deadlines } from "../../../../../src/node/requests/deadlines.js";
 import { MOVED } from "../../../../../src/node/requests/moved-commands.js";
-import { ReplyBudget } from "../../../../../src/node/requests/reads/reply-budget.js";
+import { ownerOf, ReplyBudget } from "../../../../../src/node/requests/reads/reply-budget.js";
 import { type SnapshotHost, SnapshotReads } from "../../../../../src/node/requests/reads/snapshot-reads.js";
 import { partitionTable } from "../../../../../src/sharding/partitions.js";
 import { HandClock } from "../../../../support/hand-clock.js";
@@ -392,4 +392,33 @@ test("a key that is named until its copies would be too large is refused", async
   const outcome = read();
   assert(outcome instanceof MinikeyError, "it is refused");
   assert.match(outcome.message, /more than 1024 MiB/);
+});
+
+test("of a value that is as it was known, only the version is looked at", async (t) => {
+  const partitions = await Partitions.open();
+  partitions.write({ [a]: "old", [b]: "old" });
+  const known = await partitions.readLocked([a, b]);
+  partitions.write({ [b]: "new" });
+  partitions.catchUp();
+  const { mock } = t.mock.method(StoreView.prototype, "get");
+  const reading = new SnapshotReads(partitions).read([a, b], ROUTE, known);
+  partitions.deliverAll();
+  const entries = await reading;
+  assert.deepEqual(
+    mock.calls.map((call) => call.arguments[0]),
+    [b],
+  );
+  assert.deepEqual(entries.get(a), known.get(a));
+  assert.notEqual(entries.get(b)?.version, known.get(b)?.version);
+});
+
+test("the partitions of one read have one share of a turn together", async () => {
+  const partitions = await Partitions.open();
+  look(partitions, [a, b]);
+  look(partitions, [a, b]);
+  const owners = partitions.open.map(({ sink }) => ownerOf(sink, undefined));
+  assert.deepEqual(
+    owners.map((owner) => owners.indexOf(owner)),
+    [0, 0, 2, 2],
+  );
 });
