@@ -46,12 +46,13 @@ const WITHOUT_EFFECT: ReadonlySet<string> = new Set(["SELECT", "UNWATCH"]);
 /** Later commands may run the script that is loaded; and a `SUBSCRIBE` behind `EXEC` would change the reply to a `PING`. */
 const EARLY: ReadonlySet<string> = new Set(["SCRIPT", "PING"]);
 
-export const isDerived = ({ spec, args }: QueuedCommand): boolean =>
-  spec.routing === "local" && deriverOf(spec, args) !== undefined;
-
 /** Not a command of the node itself. */
-export const isForData = (queued: QueuedCommand): boolean =>
-  queued.spec.routing !== "local" || isEvaluation(queued.spec) || isDerived(queued);
+export const isForData = ({ spec, args }: QueuedCommand): boolean =>
+  spec.routing !== "local" || isEvaluation(spec) || deriverOf(spec, args) !== undefined;
+
+/** Its reply is worked out from whole values, here. */
+export const isSlowToDerive = ({ spec }: QueuedCommand): boolean =>
+  spec.name === "DUMP" || spec.name === "LCS";
 
 /** Carried out when the data has answered, it could undo what was sent behind `EXEC`, or not be seen by that. */
 export const changesSettings = ({ spec }: QueuedCommand): boolean =>

@@ -3,7 +3,7 @@
  * command (`commands/transactions/transact.ts`). Source: Redis 7.0, `multi.c`.
  *
  * An EXEC has its place among the other commands of its connection, as any write, and later ones go on meanwhile. They
- * wait when it is long, has an `INFO`, `CLIENT` or `CONFIG` or many `DUMP`s, or a watched key was not there.
+ * wait when it is long, has an `INFO`, `CLIENT` or `CONFIG` or many `DUMP`s or `LCS`s, or a watched key was not there.
  *
  * A version tells whether a key has changed, and one that is not there has none. So it is asked first whether it has been
  * absent all the time: what the client has read of it since WATCH then holds, and in the transaction it must still be absent.
@@ -32,7 +32,7 @@ import { Forwarded, type Outbox } from "../forwarded.js";
 import { InTurn } from "../replies/in-turn.js";
 import { ofOneKeyspace, type QueuedCommand, type Transaction } from "../transaction.js";
 import { ask, askThis } from "./ask.js";
-import { changesSettings, Execution, isDerived, isForData, isInfo, type RunLocal } from "./execution.js";
+import { changesSettings, Execution, isForData, isInfo, isSlowToDerive, type RunLocal } from "./execution.js";
 import { isEvaluation } from "./script-commands.js";
 import type { Client, LocalHandler, LocalServices } from "./services.js";
 
@@ -135,7 +135,7 @@ const DERIVED_AT_ONCE_MAX = 4;
 
 const holdUp = (commands: readonly QueuedCommand[]): boolean =>
   commands.some((command) => isInfo(command) || changesSettings(command)) ||
-  (commands.length > DERIVED_AT_ONCE_MAX && commands.filter(isDerived).length > DERIVED_AT_ONCE_MAX);
+  (commands.length > DERIVED_AT_ONCE_MAX && commands.filter(isSlowToDerive).length > DERIVED_AT_ONCE_MAX);
 
 /** Of commands that are all the data's, or messages: these leave as those of scripts do, with the data's reply. */
 class ForwardedExec extends Forwarded {

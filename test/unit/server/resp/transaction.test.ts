@@ -330,6 +330,23 @@ describe("MULTI", () => {
     assert.ok(most > 0 && most <= 4, `${most} in one turn`);
   });
 
+  it("keeps no later command waiting for derived commands whose replies are quick to make", async (t) => {
+    const connection = await open();
+    t.after(() => connection.close());
+    const { mock } = t.mock.method(
+      MemoryDatabase.prototype,
+      "submit",
+      (..._: Parameters<MemoryDatabase["submit"]>) => {},
+    );
+    t.after(() => {
+      mock.restore();
+      for (const call of mock.calls) call.arguments[2]?.onReply(null);
+    });
+    const lines = ["MULTI", ...Array.from({ length: 12 }, () => "MEMORY USAGE k"), "EXEC"];
+    connection.send(Buffer.concat([...lines, ...lines].map((line) => encodeRequest(line.split(" ")))));
+    await waitFor("both are under way", () => mock.callCount() === 2, { timeoutMs: 5_000 });
+  });
+
   it("holds 262,144 commands at most, of which a few thousand are taken in a turn", async (t) => {
     const connection = await open();
     await say(connection, "MULTI");
