@@ -67,6 +67,16 @@ export function areLong(commands: readonly BundledCommand[]): boolean {
   return commands.some((command) => (work += workOf(command)) > TURN_WORK);
 }
 
+/** Of a long transaction in one partition, whose replicas go through them in one turn. */
+export const PARTITION_KEYS_MAX = 262_144;
+
+/** For the number of its keys, or for the time in which its listing of keys has their writes wait. `commands`: those of `transact`. */
+export function mayBeRefusedInSlices(transact: Args, commands: Iterable<BundledCommand>): boolean {
+  if (transact.count > PARTITION_KEYS_MAX) return true;
+  for (const { spec } of commands) if (listsKeys(spec)) return true;
+  return false;
+}
+
 /** Of these, with fewer for each key, making the writes costs a replica about as much as carrying them out. */
 const PLAIN_GROUPS: ReadonlySet<string> = new Set(["string", "generic"]);
 const COMMANDS_A_KEY = 8;

@@ -35,7 +35,7 @@ import {
   type Steps,
   type WeighedView,
 } from "../types.js";
-import { type BundledCommand, planLookups, TURN_WORK, workOf } from "./bundle.js";
+import { type BundledCommand, mayBeRefusedInSlices, planLookups, TURN_WORK, workOf } from "./bundle.js";
 import { ExecReplies, mayBeRefusedAtOnce, sizeOfReply, tooLongReplies } from "./exec-replies.js";
 import { isLongRead, readLong } from "./long-reads.js";
 import { weightOfSlice } from "./slice-weight.js";
@@ -92,7 +92,7 @@ const areUnchanged = (view: KeyValueView, watched: readonly (readonly [Key, numb
 function runAll(view: StagedView, args: Args, lookup: OpcodeLookup): Reply {
   const commands = commandsToRun(view, args, lookup);
   if (commands === undefined) return null;
-  const replies = runEach(view, commands, 0);
+  const replies = runEach(view, commands, 0, view.mayBeginAgain && !mayBeRefusedInSlices(args, commands));
   return replies instanceof MinikeyError ? view.giveUp(replies) : replies;
 }
 
@@ -129,7 +129,8 @@ function* inSlices(args: Args, lookup: OpcodeLookup): Slices {
     }
     const earlierBytes = replyBytes;
     const findsKeys = commands.some(({ spec }) => spec.isStaged);
-    const run = (view: KeyValueView) => runEach(view, commands, earlierBytes);
+    const run = (view: KeyValueView) =>
+      runEach(view, commands, earlierBytes, view instanceof StagedView && view.mayBeginAgain);
     const steps = (view: KeyValueView) => eachInSteps(view, commands, earlierBytes);
     const isHeavyOn = (view: WeighedView) => weightOfSlice(view, commands) > TURN_WORK;
     const own = yield { run, steps, isHeavyOn, work, findsKeys };
@@ -145,11 +146,11 @@ function runEach(
   view: KeyValueView,
   commands: readonly BundledCommand[],
   earlierBytes: number,
+  mayBeginAgain: boolean,
 ): Reply[] | MinikeyError {
   const replies = new ExecReplies(earlierBytes);
   for (const { spec, args } of commands) {
-    if (replies.haveFilledTurn && view instanceof StagedView && view.mayBeginAgain)
-      throw new TooLongForTurn();
+    if (mayBeginAgain && replies.haveFilledTurn) throw new TooLongForTurn();
     if (!replies.tryAdd(spec, runInTransaction(spec, view, args))) return tooLongReplies();
   }
   return replies.list;

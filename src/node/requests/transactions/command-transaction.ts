@@ -1,12 +1,15 @@
 /** A command that is carried out as a transaction: a script, `EXEC`, or a write over several partitions. */
 
-import { listsKeys } from "../../../commands/listing/scan.js";
 import { keyIndexes } from "../../../commands/plan.js";
 import type { Reply } from "../../../commands/reply.js";
 import { runInSteps } from "../../../commands/run.js";
 import { TooLongForTurn } from "../../../commands/script-runner.js";
 import { COMMANDS } from "../../../commands/table.js";
-import { type BundledCommand, possibleKeys } from "../../../commands/transactions/bundle.js";
+import {
+  type BundledCommand,
+  mayBeRefusedInSlices,
+  possibleKeys,
+} from "../../../commands/transactions/bundle.js";
 import { readLong, weightOfRange } from "../../../commands/transactions/long-reads.js";
 import type { StagedView } from "../../../commands/transactions/staged-view.js";
 import { commandsInBundle, runInTransaction } from "../../../commands/transactions/transact.js";
@@ -23,7 +26,6 @@ import type { EventSink } from "../../protocol/event-sink.js";
 import type { TransactionPlace } from "../../protocol/transaction-place.js";
 import { type LogVersions, TRANSACTIONS } from "../../replication/log-versions.js";
 import type { Entries, KnownEntries, SnapshotReads } from "../reads/snapshot-reads.js";
-import { PARTITION_KEYS_MAX } from "./long-transaction.js";
 import { distinct, type Origin, type Transaction, type TransactionSink } from "./queued-transaction.js";
 
 export interface CommandTransactionHost {
@@ -122,7 +124,9 @@ export class CommandTransaction implements Transaction {
     if (spec.slices === undefined || !isBundle(spec)) return false;
     // A look ahead may have found it heavier than it is. Its round leaves it out then, so it must not write on that draft.
     if (this.isLong) return true;
-    return weightOn(view, spec, args) > TURN_WEIGHT_MAX && !mayBeRefusedInSlices(args);
+    if (weightOn(view, spec, args) <= TURN_WEIGHT_MAX) return false;
+    const commands = commandsInBundle(args, (opcode) => COMMANDS.byOpcode(opcode));
+    return !mayBeRefusedInSlices(args, commands);
   }
 
   onRepeat(): void {
@@ -190,12 +194,4 @@ export class CommandTransaction implements Transaction {
     this.#host.onOver();
     this.#asked.onReply(reply);
   }
-}
-
-/** For the number of its keys, or for the time in which its listing of keys has their writes wait. */
-function mayBeRefusedInSlices(bundle: Args): boolean {
-  if (bundle.count > PARTITION_KEYS_MAX) return true;
-  return [...commandsInBundle(bundle, (opcode) => COMMANDS.byOpcode(opcode))].some(({ spec }) =>
-    listsKeys(spec),
-  );
 }

@@ -2,7 +2,7 @@
  * A transaction that is too long for one turn of the event loop (docs/adr/0039, 0044). It has a round to itself, and runs slice by
  * slice on the round's draft. Others go on in between: what they change of its keys is noticed when it is committed.
  */
-import { TURN_WORK } from "../../../commands/transactions/bundle.js";
+import { PARTITION_KEYS_MAX, TURN_WORK } from "../../../commands/transactions/bundle.js";
 import { type StagedView, tooMuchToWrite } from "../../../commands/transactions/staged-view.js";
 import type { Key } from "../../../core/bytes.js";
 import { checked } from "../../../core/work.js";
@@ -16,8 +16,6 @@ import { joinParts, type Part } from "./transaction-parts.js";
 import type { Step, TransactionStage } from "./transaction-stage.js";
 
 const KEYS_MAX = 1_048_576;
-/** Of one partition, whose replicas go through them in one turn. */
-export const PARTITION_KEYS_MAX = 262_144;
 const READ_BYTES_MAX = 2 ** 30;
 
 export interface LongHost extends OrphanHost {
