@@ -61,7 +61,7 @@ export interface RequestContext extends ReadOwner {
 /** Gets exactly one reply; errors are replies too (`MinikeyError`). `Slice`s in it are valid during the call only. */
 export interface ReplySink {
   /** Of a read that is asked for without its context: whose it is. */
-  readonly owner?: ReadOwner;
+  readonly owner?: ReadOwner | undefined;
   /** Of a part of a read over partitions: when another node answers it, it shows nothing older than this one's earlier reads. */
   readonly follows?: RequestContext | undefined;
   /** Nobody waits for the reply any more: a read need not be carried out, and may be answered with anything. */

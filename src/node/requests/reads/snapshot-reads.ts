@@ -165,8 +165,8 @@ class SnapshotRead {
   #route: Route;
   readonly #keeps: boolean;
   readonly #host: SnapshotHost;
-  /** All parts have one share of a turn (reply-budget.ts). */
-  readonly #owner: ReadOwner = {};
+  /** Of a long read: its parts have one share of a turn (reply-budget.ts). A short one would wait for others once for each. */
+  readonly #owner: ReadOwner | undefined;
   #parts: Part[] = [];
   readonly #results: (Looked | undefined)[];
   readonly #startMs: number;
@@ -189,6 +189,7 @@ class SnapshotRead {
     this.#results = listOf<Looked | undefined>(lookups.length, () => undefined);
     this.#startMs = host.clock.monotonicMs();
     this.#keeps = keeps;
+    this.#owner = lookups.length > LOOKUPS_A_TURN ? {} : undefined;
     this.#cutUp();
   }
 

@@ -412,13 +412,16 @@ test("of a value that is as it was known, only the version is looked at", async 
   assert.notEqual(entries.get(b)?.version, known.get(b)?.version);
 });
 
-test("the partitions of one read have one share of a turn together", async () => {
+test("the partitions of a long read have one share of a turn together, and those of a short one each theirs", async () => {
   const partitions = await Partitions.open();
-  look(partitions, [a, b]);
-  look(partitions, [a, b]);
+  const reads = new SnapshotReads(partitions);
+  const many = Array.from({ length: 4_096 }, (_, i) => `{${b}}${i}`);
+  const reading = [reads.read([a, ...many], ROUTE), reads.read([a, b], ROUTE)];
   const owners = partitions.open.map(({ sink }) => ownerOf(sink, undefined));
   assert.deepEqual(
     owners.map((owner) => owners.indexOf(owner)),
-    [0, 0, 2, 2],
+    [0, 0, 2, 3],
   );
+  partitions.deliverAll();
+  await Promise.all(reading);
 });
