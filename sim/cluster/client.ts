@@ -55,6 +55,7 @@ export class Submissions {
   /** Clients that have neither heard an answer nor given up: what they asked for may be done already. */
   waiting = 0;
   readonly #isWrite = new Map<string, boolean>();
+  readonly #onTaken = new Set<(sim: SimNode) => void>();
   #count = 0;
 
   constructor(trace: Trace) {
@@ -90,7 +91,14 @@ export class Submissions {
       // What a paused process never came to take, it owes no answer to: its connection ended.
       open.set(number, text);
       node.submit(makeArgs(words), context, sink);
+      for (const run of this.#onTaken) run(sim);
     });
+  }
+
+  /** Calls `run` in the turn in which a node takes a command, each time, until the result is called. */
+  whenTaken(run: (sim: SimNode) => void): () => void {
+    this.#onTaken.add(run);
+    return () => this.#onTaken.delete(run);
   }
 
   /** A command of this name was carried out and answered. */

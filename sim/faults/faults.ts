@@ -10,7 +10,7 @@ import { EVENTUAL_FAULTS } from "./eventual-faults.js";
 import type { Fault, Strike } from "./fault.js";
 import { MOVE_FAULTS } from "./move-faults.js";
 import { CONGEST, NETWORK_FAULTS } from "./network-faults.js";
-import { CLOCK_FAULTS, PROCESS_FAULTS, SPECIAL_FAULTS } from "./process-faults.js";
+import { CLOCK_FAULTS, PROCESS_FAULTS, SPECIAL_FAULTS, STALLED_STOP } from "./process-faults.js";
 
 export const ALL_FAULTS: readonly Fault[] = [
   ...PROCESS_FAULTS,
@@ -21,6 +21,7 @@ export const ALL_FAULTS: readonly Fault[] = [
   ...EVENTUAL_FAULTS,
   ...SPECIAL_FAULTS,
   CONGEST,
+  STALLED_STOP,
 ];
 
 export interface PlannedFault {

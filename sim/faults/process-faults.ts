@@ -1,4 +1,5 @@
 /** Processes that die, stop and stand still, and clocks that are wrong. */
+import { HAND_OVER_MS } from "../../src/node/replication/last-hand-over.js";
 import type { SimNode } from "../cluster/cluster.js";
 import type { Fault, Strike } from "./fault.js";
 
@@ -97,6 +98,33 @@ const STOP: Fault = {
     cluster.stop(sim, () => cluster.world.schedule(pauseMs, () => cluster.startSoon(sim)));
     heal(() => undefined);
     return `${sim.id} is stopped`;
+  },
+};
+
+/** About what a command takes. */
+const BEFORE_STALL_MS_MAX = 5;
+
+/**
+ * A node that stops takes no more commands, and as a rule has answered all long before it would give them up. Here that time
+ * ends while it stands still: it gives up in the very turn in which answers arrive, and writes that waited for them are due.
+ */
+export const STALLED_STOP: Fault = {
+  name: "stalled-stop",
+  about: "a process is stopped as it takes a command, and stands still until its time to answer is over",
+  isSpecial: true,
+  strike({ cluster, sim, random, heal, later }) {
+    const stallAfterMs = BEFORE_STALL_MS_MAX * random.unit();
+    const stallMs = HAND_OVER_MS * (1 + 0.2 * random.unit());
+    const cancel = cluster.submissions.whenTaken((taker) => {
+      if (taker !== sim) return;
+      cancel();
+      const { process } = sim;
+      cluster.stop(sim, () => cluster.startSoon(sim));
+      later(stallAfterMs, () => process?.pause());
+      later(stallAfterMs + stallMs, () => process?.resume());
+    });
+    heal(cancel);
+    return `${sim.id} is stopped with its next command`;
   },
 };
 

@@ -9,6 +9,7 @@ const LEVELS: Attack = {
 };
 
 const BUDGETS: Attack = { scenario: "budgets", seedsMax: 300 };
+const STOPS: Attack = { scenario: "stops", seedsMax: 200 };
 const COMPRESSED: Attack = { scenario: "compressed", seedsMax: 300 };
 
 const SESSIONS: readonly Mutant[] = [
@@ -40,6 +41,16 @@ const SESSIONS: readonly Mutant[] = [
     text: "    state.sessions.remember(write.session, write.sequence, reply);\n",
     replacement: "",
     attack: ANY,
+  },
+  {
+    name: "stopping-node-sends-on",
+    mistake: "A node that stops answers what waits, and forgets to take it out of the line.",
+    file: "src/node/requests/writes/partition-writer.ts",
+    text: `    // A flush may be due yet: what was refused must not be sent by it.
+    this.#cut.takeAll();
+`,
+    replacement: "",
+    attack: STOPS,
   },
 ];
 

@@ -5,7 +5,7 @@ import { EVENTUAL_FAULTS } from "../faults/eventual-faults.js";
 import { ALL_FAULTS } from "../faults/faults.js";
 import { MOVE_FAULTS } from "../faults/move-faults.js";
 import { NETWORK_FAULTS } from "../faults/network-faults.js";
-import { CLOCK_FAULTS, PROCESS_FAULTS } from "../faults/process-faults.js";
+import { CLOCK_FAULTS, PROCESS_FAULTS, STALLED_STOP } from "../faults/process-faults.js";
 import { ALL_WORKLOADS } from "../workloads/all.js";
 import type { SimulationOptions } from "./plan.js";
 
@@ -19,6 +19,8 @@ const namesOf = (faults: readonly { readonly name: string }[]): string[] => faul
 const EVENTUAL = ALL_WORKLOADS.filter(
   ({ isEventual, isSpecial }) => isEventual === true && isSpecial !== true,
 );
+/** A stalled stop is aimed at the writers of strong keyspaces. */
+const EVENTUAL_WITHSTANDS = ALL_FAULTS.filter((fault) => fault !== STALLED_STOP);
 const THREE_HOURS_MS = 3 * 3_600_000;
 const TYPES = ["hashes", "lists", "sets", "sorted-sets"];
 const MOVES: Partial<SimulationOptions> = {
@@ -53,6 +55,15 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
     options: { nodes: 3, faults: ["congest", "crash", "pause", "partition", "one-way"] },
   },
   crashes: { about: "processes die, stop and stand still", options: { faults: namesOf(PROCESS_FAULTS) } },
+  stops: {
+    about: "nodes are stopped with commands under way, and must give them up",
+    options: {
+      durationMs: 6_000,
+      clients: "nodes",
+      faults: ["stalled-stop"],
+      workloads: ["pipelines", "registers", "bundles", "counters"],
+    },
+  },
   disks: {
     about: "disks that are slow, full, failing, damaged or gone, and crashes, on real files",
     options: {
@@ -423,7 +434,7 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
   },
   eventual: {
     about: "an eventual keyspace, under all faults, also with every node cut off from every other",
-    options: { workloads: namesOf(EVENTUAL), faults: namesOf(ALL_FAULTS), reads: "quorum" },
+    options: { workloads: namesOf(EVENTUAL), faults: namesOf(EVENTUAL_WITHSTANDS), reads: "quorum" },
   },
   "eventual-clocks": {
     about: "the same, with clocks that are hours off, and jump by hours",
