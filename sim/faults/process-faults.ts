@@ -106,21 +106,22 @@ const BEFORE_STALL_MS_MAX = 5;
 
 /**
  * A node that stops takes no more commands, and as a rule has answered all long before it would give them up. Here that time
- * ends while it stands still: it gives up in the very turn in which answers arrive, and writes that waited for them are due.
+ * ends while it stands still: it gives up in the very turn at whose end a write, or the next step of a transaction, is to be sent.
  */
 export const STALLED_STOP: Fault = {
   name: "stalled-stop",
   about: "a process is stopped as it takes a command, and stands still until its time to answer is over",
   isSpecial: true,
   strike({ cluster, sim, random, heal, later }) {
-    const stallAfterMs = BEFORE_STALL_MS_MAX * random.unit();
+    const stallAfterMs = random.chance(0.5) ? 0 : BEFORE_STALL_MS_MAX * random.unit();
     const stallMs = HAND_OVER_MS * (1 + 0.2 * random.unit());
     const cancel = cluster.submissions.whenTaken((taker) => {
       if (taker !== sim) return;
       cancel();
       const { process } = sim;
       cluster.stop(sim, () => cluster.startSoon(sim));
-      later(stallAfterMs, () => process?.pause());
+      if (stallAfterMs === 0) process?.stall();
+      else later(stallAfterMs, () => process?.stall());
       later(stallAfterMs + stallMs, () => process?.resume());
     });
     heal(cancel);

@@ -131,6 +131,8 @@ export class SimProcess {
   /** What came due while the process was stopped, until it has caught up; undefined while it runs. */
   #held: (() => void)[] | undefined;
   #isPaused = false;
+  /** Ends of turns that wait behind all of `#held`, while it is stalled. */
+  #turnEnds: (() => void)[] | undefined;
   /** How often it was stopped. */
   pauses = 0;
   readonly #onEnded = new Set<() => void>();
@@ -176,10 +178,18 @@ export class SimProcess {
     this.#held ??= [];
   }
 
+  /** As `pause`, before the end of the turn: timers and messages that come due meanwhile go first, as in Node's event loop. */
+  stall(): void {
+    this.pause();
+    this.#turnEnds ??= [];
+  }
+
   /** All that came due meanwhile happens now, in order, and before anything else. */
   resume(): void {
     if (!this.#isPaused) return;
     this.#isPaused = false;
+    this.#held?.push(...(this.#turnEnds ?? []));
+    this.#turnEnds = undefined;
     this.#catchUp();
   }
 
@@ -229,7 +239,10 @@ export class SimProcess {
       return () => cancel();
     },
     atTurnEnd: (run) => {
-      this.later(0, run);
+      this.#world.schedule(0, () => {
+        if (this.#turnEnds === undefined) this.deliver(run);
+        else this.#turnEnds.push(run);
+      });
     },
   };
 }
