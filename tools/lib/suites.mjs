@@ -100,6 +100,7 @@ const LONG = [
     "cluster-clients",
     "differential-cluster",
     "differential-events",
+    "differential-types",
   ]),
   ...filesIn("integration", [
     "command-line",
