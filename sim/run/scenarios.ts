@@ -20,7 +20,7 @@ const EVENTUAL = ALL_WORKLOADS.filter(
   ({ isEventual, isSpecial }) => isEventual === true && isSpecial !== true,
 );
 /** A stalled stop is aimed at the writers of strong keyspaces. */
-const EVENTUAL_WITHSTANDS = ALL_FAULTS.filter((fault) => fault !== STALLED_STOP);
+const FAULTS_OF_EVENTUAL = ALL_FAULTS.filter((fault) => fault !== STALLED_STOP);
 const THREE_HOURS_MS = 3 * 3_600_000;
 const TYPES = ["hashes", "lists", "sets", "sorted-sets"];
 const MOVES: Partial<SimulationOptions> = {
@@ -434,7 +434,7 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
   },
   eventual: {
     about: "an eventual keyspace, under all faults, also with every node cut off from every other",
-    options: { workloads: namesOf(EVENTUAL), faults: namesOf(EVENTUAL_WITHSTANDS), reads: "quorum" },
+    options: { workloads: namesOf(EVENTUAL), faults: namesOf(FAULTS_OF_EVENTUAL), reads: "quorum" },
   },
   "eventual-clocks": {
     about: "the same, with clocks that are hours off, and jump by hours",

@@ -106,6 +106,8 @@ return redis.call()
 return redis.call('subscribe','x')
 local ok,e=pcall(redis.call,'nosuch'); return {tostring(ok),e}
 return redis.call('set',KEYS[1],100000000*5)
+return redis.call('set',KEYS[1],0x100000000*5)
+return 0x100000000*5
 return redis.call('get',KEYS[1])
 return redis.call('set',KEYS[1],0.5)
 return {redis.call('get',KEYS[1]),redis.call('get',KEYS[2])}
