@@ -1,25 +1,19 @@
 /**
- * Commands of an append-only file, carried out again: those about one key side by side, those about the same key one
- * after the other, and those about several or all alone.
+ * Commands of an append-only file, carried out again, each in the keyspace of its database (keyspace-replay.ts). No command
+ * here is about two keyspaces, so these go on side by side.
  *
  * Commands that there are not here, and those about types that there are not, are counted by name.
  */
-import { setTimeout as sleep } from "node:timers/promises";
-import type { FailoverChannel } from "../../client/failover-channel.js";
-import { requestOf } from "../../client/request.js";
 import { COMMANDS } from "../../commands/table.js";
 import type { CommandSpec } from "../../commands/types.js";
-import type { Bytes, Key } from "../../core/bytes.js";
-import { MinikeyError } from "../../core/errors.js";
 import { ExitError } from "../failure.js";
 import type { LoggedCommand } from "./aof-transactions.js";
-import { openIfThere, RETRY_AFTER_MS } from "./command-channel.js";
+import { openIfThere } from "./command-channel.js";
 import type { DeferredExpiries } from "./deferred-expiries.js";
 import type { BadLine } from "./formats/records.js";
+import { KeyspaceReplay } from "./keyspace-replay.js";
 import { withoutIdleLimit } from "./logged-trim.js";
 import type { TargetOptions } from "./target.js";
-
-const AT_ONCE_MAX = 512;
 
 export interface ReplayOptions extends TargetOptions {
   /** Name or number; undefined for the keyspaces by number. */
@@ -31,13 +25,10 @@ export interface ReplayOptions extends TargetOptions {
 export class CommandReplay {
   readonly #options: ReplayOptions;
   /** By database. */
-  readonly #channels = new Map<number, FailoverChannel | undefined>();
-  readonly #keysUnderWay = new Set<Key>();
-  #underWay: Promise<void>[] = [];
-  #database = 0;
-  #count = 0;
+  readonly #keyspaces = new Map<number, KeyspaceReplay>();
+  /** Databases whose number no keyspace has. */
+  readonly #missing = new Set<number>();
   #isNew = true;
-  #failure: ExitError | undefined;
 
   constructor(options: ReplayOptions) {
     this.#options = options;
@@ -49,90 +40,66 @@ export class CommandReplay {
   }
 
   /** Which command may not have been carried out, and why. */
-  get failure(): string | undefined {
-    return this.#failure?.message;
+  get failure(): ExitError | undefined {
+    for (const { failure } of this.#keyspaces.values()) if (failure !== undefined) return failure;
+    return undefined;
   }
 
   /** Commands that were carried out. */
   get count(): number {
-    return this.#count;
+    return [...this.#keyspaces.values()].reduce((sum, { count }) => sum + count, 0);
   }
 
   /** Rejects with `ExitError` when the rest makes no sense without a command that could not be carried out. */
   async run(command: LoggedCommand): Promise<void> {
     const { name, words, database, line } = command;
+    const { expiries, onBad } = this.#options;
     this.#isNew = false;
-    if (database !== this.#database) await this.idle();
-    this.#database = database;
-    if (isFlush(name)) throw flushError(command, this.#options.keyspace);
+    if (isFlush(name)) {
+      await this.idle();
+      throw flushError(command, this.#options.keyspace);
+    }
     const spec = replayedSpecOf(name);
     if (spec === undefined) {
-      this.#options.onBad({ line, column: 0, reason: "", leftOut: name });
+      onBad({ line, column: 0, reason: "", leftOut: name });
       return;
     }
-    const key = onlyKeyOf(spec, words);
-    const isAlone = key === undefined;
-    const mustWait = isAlone || this.#underWay.length >= AT_ONCE_MAX || this.#keysUnderWay.has(key);
-    if (mustWait) await this.idle();
-    const channel = await this.#channelToKeyspace();
-    if (channel === undefined) {
-      this.#options.onBad({ line, column: 0, reason: "", leftOut: `commands of database ${this.#database}` });
+    const keyspace = this.#keyspaces.get(database) ?? (await this.#open(database));
+    if (keyspace === undefined) {
+      onBad({ line, column: 0, reason: "", leftOut: `commands of database ${database}` });
       return;
     }
-    if (!isAlone) this.#keysUnderWay.add(key);
-    const sent = this.#options.expiries.deferCommand(name, withoutIdleLimit(name, words), database);
-    this.#underWay.push(this.#send(channel, sent, line, firstKeyOf(spec, words)));
-    if (isAlone) await this.idle();
+    keyspace.add({ spec, words: expiries.deferCommand(name, withoutIdleLimit(name, words), database), line });
+    if (!keyspace.hasRoom || this.failure !== undefined) await this.idle();
   }
 
-  /** Resolves when nothing is under way. */
+  /** Resolves when nothing is under way; rejects with the failure. */
   async idle(): Promise<void> {
-    await Promise.all(this.#underWay);
-    this.#underWay = [];
-    this.#keysUnderWay.clear();
-    if (this.#failure !== undefined) throw this.#failure;
+    await Promise.all([...this.#keyspaces.values()].map((keyspace) => keyspace.idle()));
+    const { failure } = this;
+    if (failure !== undefined) throw failure;
   }
 
   async close(): Promise<void> {
-    const open = [...this.#channels.values()].filter((channel) => channel !== undefined);
-    await Promise.all(open.map((channel) => channel.close()));
+    await Promise.all([...this.#keyspaces.values()].map((keyspace) => keyspace.close()));
   }
 
   /** Undefined when there is no keyspace of the database's number. */
-  async #channelToKeyspace(): Promise<FailoverChannel | undefined> {
-    const { endpoints, timeoutMs, keyspace = String(this.#database) } = this.#options;
-    if (this.#channels.has(this.#database)) return this.#channels.get(this.#database);
+  async #open(database: number): Promise<KeyspaceReplay | undefined> {
+    if (this.#missing.has(database)) return undefined;
+    const { endpoints, timeoutMs, expiries, onBad, keyspace = String(database) } = this.#options;
     const channel = await openIfThere(endpoints, { timeoutMs, keyspace });
-    this.#channels.set(this.#database, channel);
-    return channel;
-  }
-
-  /** Never rejects. */
-  async #send(
-    channel: FailoverChannel,
-    words: readonly Bytes[],
-    line: number,
-    key: Bytes | undefined,
-  ): Promise<void> {
-    const deadlineMs = performance.now() + this.#options.timeoutMs;
-    for (;;) {
-      try {
-        await requestOf(channel, words);
-        this.#count += 1;
-        return;
-      } catch (error) {
-        if (!(error instanceof MinikeyError)) throw error;
-        if (error.outcome === "unknown" || (error.retryable && performance.now() >= deadlineMs)) {
-          this.#failure ??= new ExitError(`stopped at command ${line}: ${error.message}`);
-          return;
-        }
-        if (!error.retryable) {
-          this.#options.onBad({ line, column: 0, reason: error.message, key });
-          return;
-        }
-      }
-      await sleep(RETRY_AFTER_MS);
+    if (channel === undefined) {
+      this.#missing.add(database);
+      return undefined;
     }
+    const replay = new KeyspaceReplay(channel, {
+      timeoutMs,
+      onBad,
+      onUnconfirmed: ({ spec, words }) => expiries.noteUnconfirmed(spec.name, words, database),
+    });
+    this.#keyspaces.set(database, replay);
+    return replay;
   }
 }
 
@@ -153,15 +120,4 @@ function flushError({ name, database, line }: LoggedCommand, named: string | und
     `${name} at ${line} would remove whatever else is there. Empty ${flushed}, where nothing before it counts, ` +
       `and go on with --from-line ${line + 1}`,
   );
-}
-
-/** Undefined for a command without keys, or whose keys have no fixed place. */
-function firstKeyOf({ keys: { first, behind } }: CommandSpec, words: readonly Bytes[]): Bytes | undefined {
-  return first > 0 && behind === undefined ? words.at(first) : undefined;
-}
-
-/** Undefined for a command about several keys, or about all. */
-function onlyKeyOf({ keys: { first, last, step } }: CommandSpec, words: readonly Bytes[]): Key | undefined {
-  const end = last < 0 ? words.length + last : last;
-  return first > 0 && first + step > end ? words[first]?.latin1Slice() : undefined;
 }

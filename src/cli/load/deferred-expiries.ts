@@ -5,12 +5,10 @@
  * The deferred expiry is the key's own, so PERSIST, SET, KEEPTTL and RENAME treat it as they treat any other. Only the
  * names of the keys that may carry one are kept here. The stored expiry tells which of them do.
  */
-import { setTimeout as sleep } from "node:timers/promises";
-import { requestOf } from "../../client/request.js";
 import type { Argument, Channel, WireReply } from "../../client/wire.js";
 import { type Bytes, type Key, latin1ToBytes } from "../../core/bytes.js";
 import { MinikeyError, mayPass } from "../../core/errors.js";
-import { openIfThere, RETRY_AFTER_MS } from "./command-channel.js";
+import { openIfThere, requestRepeatable } from "./command-channel.js";
 import { expiryWordOf, withoutComparison } from "./expiry-word.js";
 import type { LoadRecord } from "./formats/records.js";
 import type { TargetOptions } from "./target.js";
@@ -64,6 +62,11 @@ export class DeferredExpiries {
     const timeMin = isAbsolute ? 1 : -1;
     sent[index] = latin1ToBytes(String(Math.max(time, timeMin) + OFFSET_MS / unitMs));
     return sent;
+  }
+
+  /** A command that `deferCommand` has taken may not have been carried out: the keys that it deletes may still be there. */
+  noteUnconfirmed(name: string, words: readonly Bytes[], database: number): void {
+    for (const key of keysDeletedBy(name, words)) this.#keysOf(database).add(key);
   }
 
   /**
@@ -136,25 +139,18 @@ export class DeferredExpiries {
     await this.#request(channel, ["PEXPIREAT", key, storedMs - OFFSET_MS]);
   }
 
-  /** For commands that may be carried out twice. */
-  async #request(channel: Channel, args: readonly Argument[]): Promise<WireReply> {
-    const deadlineMs = performance.now() + this.#options.timeoutMs;
-    for (;;) {
-      try {
-        return await requestOf(channel, args);
-      } catch (error) {
-        if (!mayPass(error) || performance.now() >= deadlineMs) throw error;
-      }
-      await sleep(RETRY_AFTER_MS);
-    }
+  #request(channel: Channel, args: readonly Argument[]): Promise<WireReply> {
+    return requestRepeatable(channel, args, this.#options.timeoutMs);
   }
 }
 
+const keysDeletedBy = (name: string, words: readonly Bytes[]): Key[] =>
+  name === "DEL" || name === "UNLINK" ? words.slice(1).map((word) => word.latin1Slice()) : [];
+
 /** An expiry goes with its value to another key. Deleted keys are forgotten, which bounds the memory. */
 function followKeys(name: string, words: readonly Bytes[], keys: Set<Key>): void {
-  if (name === "DEL" || name === "UNLINK") {
-    for (const word of words.slice(1)) keys.delete(word.latin1Slice());
-  } else if ((name === "RENAME" || name === "RENAMENX" || name === "COPY") && words.length > 2) {
+  for (const key of keysDeletedBy(name, words)) keys.delete(key);
+  if ((name === "RENAME" || name === "RENAMENX" || name === "COPY") && words.length > 2) {
     if (keys.has(words[1].latin1Slice())) keys.add(words[2].latin1Slice());
   }
 }

@@ -229,7 +229,7 @@ export class LoadRun {
       );
     }
     if (!this.#isInterrupted) return this.#readFailure;
-    return this.#replay.failure ?? this.#whereToGoOn();
+    return this.#replay.failure?.message ?? this.#whereToGoOn();
   }
 
   #whereToGoOn(): string {
