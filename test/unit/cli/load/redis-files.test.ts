@@ -167,6 +167,20 @@ test("a snapshot's expiry keeps all its bits, and a key with one that is too lat
   assert.match(err, /^standard input:4: "late": it expires after the year 287396, /m);
 });
 
+test("a command with an expiry that is too late fails, and leaves its key as it was", async (t) => {
+  const { address, client } = await start(t);
+  const late = 2n ** 63n - 1n;
+  const input = commands(
+    ...["SET lasting v", `PEXPIREAT lasting ${late}`],
+    ...[`SET soon v PXAT ${SOON}`, `PEXPIREAT soon ${late}`],
+    `SET new v PXAT ${late}`,
+  );
+  const { out, err } = await load(address, input);
+  await assertExpiries(client, { lasting: -1, soon: SOON, new: -2 });
+  assert.match(out, /3 failed/);
+  assert.match(err, /^standard input:2: "lasting": invalid expire time /m);
+});
+
 test("what fails is named by its key, as no editor finds a line in these files", async (t) => {
   const { address } = await start(t);
   // 0x4000 + 1,025 is the length of the key, and 9 MiB that of the value.
