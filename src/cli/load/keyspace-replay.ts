@@ -15,8 +15,8 @@ import type { BadLine } from "./formats/records.js";
 
 const BATCH_COMMANDS_MAX = 1_024;
 const BATCH_BYTES_MAX = 16 * 1024 * 1024;
-/** So few round trips are not worth a script, and its progress key. */
-const WAVES_MAX = 4;
+/** So few take no longer than a script, for which a node may have to fetch every key. */
+const WAVES_MAX = 8;
 /** Of a batch. Where commands keep failing, more scripts would be sent in vain. */
 const SHORT_SCRIPTS_MAX = 4;
 /** For tidying up after a failure: the cluster has been waited for already. */
