@@ -81,6 +81,7 @@ const LONG = [
     "kill-leader",
     "catch-up",
     "kill-all",
+    "kill-during-load",
     "disk-full",
     "rolling-restart",
     "hand-over",
