@@ -13,7 +13,7 @@ import { requestOf } from "../../client/request.js";
 import type { Argument, Channel } from "../../client/wire.js";
 import { namedKeys } from "../../commands/plan.js";
 import { makeArgs } from "../../commands/types.js";
-import { latin1ToBytes } from "../../core/bytes.js";
+import { KEY_BYTES_MAX, latin1ToBytes } from "../../core/bytes.js";
 import { MinikeyError, mayPass } from "../../core/errors.js";
 import { requestRepeatable } from "./command-channel.js";
 import { type DueCommand, sizeBytesOf } from "./command-waves.js";
@@ -119,10 +119,11 @@ export class CommandScripts {
     return Number(count);
   }
 
-  /** Declared keys are fetched together by a node that has no replica of them. */
+  /** Declared keys are fetched together by a node that has no replica of them. One that is too long would fail the script. */
   #scriptOf(commands: readonly DueCommand[]): Argument[] {
     const keys = new Set(commands.flatMap(({ spec, words }) => namedKeys(spec, makeArgs(words))));
-    const declared = [this.#progressKey, ...[...keys].map((key) => latin1ToBytes(key))];
+    const valid = [...keys].filter(({ length }) => length <= KEY_BYTES_MAX);
+    const declared = [this.#progressKey, ...valid.map((key) => latin1ToBytes(key))];
     const counted = commands.flatMap(({ words }) => [words.length, ...words]);
     return ["EVAL", SCRIPT, declared.length, ...declared, this.#number, ...counted];
   }

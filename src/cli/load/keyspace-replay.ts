@@ -19,6 +19,8 @@ const BATCH_BYTES_MAX = 16 * 1024 * 1024;
 const WAVES_MAX = 8;
 /** Of a batch. Where commands keep failing, more scripts would be sent in vain. */
 const SHORT_SCRIPTS_MAX = 4;
+/** After a script that did nothing. It may have written too much: each `APPEND` counts its whole string. */
+const SHORTER_BY = 4;
 /** For tidying up after a failure: the cluster has been waited for already. */
 const LAST_TRY_MS = 1_000;
 
@@ -92,16 +94,19 @@ export class KeyspaceReplay {
   async #sendInScripts(batch: readonly DueCommand[]): Promise<readonly DueCommand[]> {
     let rest = batch;
     let shortScripts = 0;
+    let commandsMax = batch.length;
     while (
       this.#failure === undefined &&
       shortScripts < SHORT_SCRIPTS_MAX &&
       wavesOf(rest).length > WAVES_MAX
     ) {
-      const commands = firstScriptOf(rest);
+      const commands = firstScriptOf(rest.slice(0, commandsMax));
       const done = commands.length === 0 ? 0 : await this.#sendScript(commands);
       rest = rest.slice(done);
       if (done > 0 && done === commands.length) continue;
       if (done < commands.length) shortScripts += 1;
+      if (done === 0 && commands.length > 0)
+        commandsMax = Math.max(WAVES_MAX, Math.ceil(commands.length / SHORTER_BY));
       // It has failed in the script, or is too large for one.
       await this.#sendInWaves(rest.slice(0, 1));
       rest = rest.slice(1);

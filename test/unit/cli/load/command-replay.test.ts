@@ -111,6 +111,23 @@ test("a command of more words than a script takes keeps its place", async (t) =>
   assert.deepEqual(await list(), [...numbers(10), ...numbers(9_000), ...numbers(10)]);
 });
 
+test("a key that is too long keeps no other command out of its script", async (t) => {
+  const { endpoints, list, requests } = await start(t);
+  const { count, bad } = await replay(endpoints, [...pushes(200), `SET ${"k".repeat(2_000)} v`]);
+  assert.deepEqual([count, bad], [200, ["201: key of 2000 bytes is larger than the limit of 1024 bytes"]]);
+  assert.ok(requests() < 15, `${requests()} requests`);
+  assert.deepEqual(await list(), numbers(200));
+});
+
+test("commands that write too much for one script go in shorter ones", async (t) => {
+  const { endpoints, client, requests } = await start(t);
+  // Each counts as writing the whole string.
+  const lines = [`SET log ${"x".repeat(100_000)}`, ...numbers(1_000).map(() => "APPEND log y")];
+  assert.deepEqual(await replay(endpoints, lines), { count: 1_001, bad: [] });
+  assert.ok(requests() < 25, `${requests()} requests`);
+  assert.equal(await client.command("STRLEN", "log"), 101_000);
+});
+
 test("a script whose answer is lost counts once", async (t) => {
   const { endpoints, list } = await start(t, async (carryOut) => {
     await carryOut();
