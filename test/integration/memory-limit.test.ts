@@ -5,7 +5,11 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { Queue, Worker } from "bullmq";
 import { Redis } from "ioredis";
+import { Endpoints } from "../../src/cli/endpoints.js";
+import { replayedSpecOf } from "../../src/cli/load/command-replay.js";
+import { CommandScripts } from "../../src/cli/load/command-scripts.js";
 import { parseRespError } from "../../src/client/resp-errors.js";
+import { latin1ToBytes } from "../../src/core/bytes.js";
 import { type Cluster, withCluster } from "../support/cluster.js";
 import { skipWithoutRedis, startRedis } from "../support/redis-server.js";
 import { runMinikey } from "../support/run-minikey.js";
@@ -195,6 +199,25 @@ test("a full BullMQ queue is drained by a busy worker, and not by an idle one, a
       await waitFor("all jobs are done", async () => (await queue.getCompletedCount()) === 20);
     } finally {
       await Promise.all([idle.close(true), busy.close(true), queue.close()]);
+    }
+  });
+});
+
+test("a load learns that a keyspace which has filled up took nothing of a script, and can fence one off", async () => {
+  await withKeyspace(async (redis, cluster) => {
+    const channel = new Endpoints(cluster.addresses).open({ keyspace: "fast" });
+    const scripts = new CommandScripts(channel, 10_000);
+    const words = ["INCR", "counter"].map((word) => latin1ToBytes(word));
+    const increment = { spec: replayedSpecOf("INCR") ?? assert.fail(), words, line: 1 };
+    try {
+      assert.equal(await scripts.run([increment]), 1);
+      await fill(redis);
+      assert.equal(await scripts.run([increment]), 0);
+      assert.equal(await scripts.run([]), 0);
+      const [progressKey] = await redis.keys("minikey:load:*");
+      assert.deepEqual(await redis.mget("counter", progressKey), ["1", "3 0"]);
+    } finally {
+      await channel.close();
     }
   });
 });

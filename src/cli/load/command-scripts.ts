@@ -27,11 +27,14 @@ const COMMAND_WORDS_MAX = 4_096;
 /**
  * `ARGV`: the number, then each command behind its count of words. Answers how many were carried out; nil when the progress
  * key does not tell. What a script has written before an error stays, so the count is struck out while it runs.
+ *
+ * A full keyspace refuses a script's first write, unless that removes. So it takes no commands, but can be fenced.
  */
 const SCRIPT = `local last, done = string.match(redis.call('GET', KEYS[1]) or '', '^(%d+) (%d+)$')
 if not last then return false end
 if tonumber(ARGV[1]) <= tonumber(last) then return tonumber(done) end
-redis.call('SET', KEYS[1], ARGV[1], 'KEEPTTL')
+if #ARGV == 1 then redis.pcall('DEL', KEYS[1])
+elseif redis.pcall('SET', KEYS[1], ARGV[1], 'KEEPTTL').err then return 0 end
 local count, at = 0, 2
 while at <= #ARGV do
   local final = at + tonumber(ARGV[at])
