@@ -49,6 +49,9 @@ class Relays {
     const upstream = connect(node.respPort, "127.0.0.1");
     upstream.on("error", () => undefined).on("close", () => client.destroy());
     client.on("error", () => undefined).on("close", () => upstream.destroy());
+    const kill = (): void => {
+      if (node.isRunning) node.signal("SIGKILL");
+    };
     let sent = "";
     let isDoomed = false;
     client.on("data", (chunk: Buffer) => {
@@ -57,11 +60,11 @@ class Relays {
         this.victim = node;
         isDoomed = true;
       }
-      if (isDoomed && this.#lost === "request") void node.end("SIGKILL");
+      if (isDoomed && this.#lost === "request") kill();
       else upstream.write(chunk);
     });
     upstream.on("data", (chunk: Buffer) => {
-      if (isDoomed) void node.end("SIGKILL");
+      if (isDoomed) kill();
       else client.write(chunk);
     });
   }
