@@ -336,7 +336,7 @@ describe("MULTI", () => {
     const { mock } = t.mock.method(
       MemoryDatabase.prototype,
       "submit",
-      (..._: Parameters<MemoryDatabase["submit"]>) => {},
+      (..._args: Parameters<MemoryDatabase["submit"]>) => {},
     );
     t.after(() => {
       mock.restore();
