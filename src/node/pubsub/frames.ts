@@ -10,12 +10,12 @@
  *  │ 2 u8 │ kind u8 │ channel (varint, Latin-1)  │ bytes … │  message
  *  ├──────┼─────────┴┬─────────┬─────────────────┴─────────┘
  *  │ 3 u8 │ flags u8 │ bytes … │                       part of a message's frame that is too long to be sent in one
- *  ├──────┼──────────┴─────────┘
- *  │ 4 u8 │ varint │                                     taken: so many bytes of messages
- *  └──────┴────────┘
+ *  ├──────┼────────┬─┴──────┬──┘
+ *  │ 4 u8 │ varint │ varint │                            taken: so many bytes of messages, in so many frames
+ *  └──────┴────────┴────────┘
  * ```
- * Flags of topics: 1: all that was told before does not hold any more; 2: there are no more to come for now. Of a
- * part: 1: it is the last; 2: it is the first.
+ * Flags of topics: 1: all that was told before does not hold any more; 2: there are no more to come for now; 4: the
+ * sender counts the frames that it takes, which an earlier node leaves out. Of a part: 1: it is the last; 2: it is the first.
  */
 import { ByteReader } from "../../codec/byte-reader.js";
 import { ByteWriter } from "../../codec/byte-writer.js";
@@ -31,6 +31,7 @@ const TAKEN = 4;
 
 const IS_ANEW = 1;
 const IS_ALL = 2;
+const COUNTS_FRAMES = 4;
 const IS_LAST = 1;
 const IS_FIRST = 2;
 
@@ -54,7 +55,14 @@ export interface TopicsFrame {
   readonly number: number;
   readonly isAnew: boolean;
   readonly isAll: boolean;
+  readonly countsFrames: boolean;
   readonly topics: readonly TopicNews[];
+}
+
+/** Of messages, since the last word about them. */
+export interface Taken {
+  readonly bytes: number;
+  readonly frames: number;
 }
 
 export type PubSubFrame =
@@ -62,13 +70,18 @@ export type PubSubFrame =
   | { readonly type: "heard"; readonly number: number }
   | { readonly type: "message"; readonly message: PublishedMessage }
   | ({ readonly type: "part"; readonly bytes: Bytes } & PartPlace)
-  | { readonly type: "taken"; readonly bytes: number };
+  | ({ readonly type: "taken" } & Taken);
 
-export function encodeTopics({ number, isAnew, isAll, topics }: Omit<TopicsFrame, "type">): Bytes {
+export function encodeTopics({
+  number,
+  isAnew,
+  isAll,
+  topics,
+}: Omit<TopicsFrame, "type" | "countsFrames">): Bytes {
   const writer = new ByteWriter();
   writer.u8(TOPICS);
   writer.u48(number);
-  writer.u8((isAnew ? IS_ANEW : 0) | (isAll ? IS_ALL : 0));
+  writer.u8((isAnew ? IS_ANEW : 0) | (isAll ? IS_ALL : 0) | COUNTS_FRAMES);
   for (const { kind, name, subscribers } of topics) {
     writer.u8(KINDS.indexOf(kind));
     writer.latin1(name);
@@ -84,10 +97,11 @@ export function encodeHeard(number: number): Bytes {
   return writer.toBytes();
 }
 
-export function encodeTaken(sizeBytes: number): Bytes {
+export function encodeTaken({ bytes, frames }: Taken): Bytes {
   const writer = new ByteWriter(8);
   writer.u8(TAKEN);
-  writer.varint(sizeBytes);
+  writer.varint(bytes);
+  writer.varint(frames);
   return writer.toBytes();
 }
 
@@ -136,7 +150,7 @@ export function decodePubSub(body: Bytes): PubSubFrame {
       return { type: "part", ...place, bytes: reader.raw(reader.remaining) };
     }
     case TAKEN:
-      return { type: "taken", bytes: reader.varint() };
+      return { type: "taken", bytes: reader.varint(), frames: reader.remaining > 0 ? reader.varint() : 0 };
     default:
       throw reader.error(`unknown type ${type}`, 0);
   }
@@ -156,7 +170,8 @@ function decodeTopics(reader: ByteReader): TopicsFrame {
   while (reader.remaining > 0) {
     topics.push({ kind: kindOf(reader), name: reader.latin1(), subscribers: reader.varint() });
   }
-  return { type: "topics", number, isAnew: (flags & IS_ANEW) !== 0, isAll: (flags & IS_ALL) !== 0, topics };
+  const [isAnew, isAll, countsFrames] = [IS_ANEW, IS_ALL, COUNTS_FRAMES].map((flag) => (flags & flag) !== 0);
+  return { type: "topics", number, isAnew, isAll, countsFrames, topics };
 }
 
 function kindOf(reader: ByteReader): TopicKind {

@@ -13,20 +13,18 @@
  */
 import { type Bytes, concatBytes } from "../../core/bytes.js";
 import type { NodeId } from "../../core/ids.js";
+import { Queue } from "../../core/queue.js";
 import type { CancelTimer, Clock } from "../../ports/clock.js";
 import type { Transport } from "../../ports/transport.js";
 import { encodePubSubFrame } from "../protocol/peer-frames.js";
 import type { Announcement } from "./announcement.js";
-import { encodeHeard, encodeTaken, encodeTopics, type PartPlace, partHead } from "./frames.js";
+import { encodeHeard, encodeTaken, encodeTopics, type PartPlace, partHead, type Taken } from "./frames.js";
+import { MessageWindow, TakenMessages } from "./message-window.js";
 import type { Topic } from "./topic.js";
 import { UntoldTopics } from "./untold-topics.js";
 
 /** A longer message is sent in parts. */
 const PART_BYTES = 128 * 1024;
-/** Bytes of messages under way, which the other node has not taken yet. */
-const WINDOW_BYTES = 1024 * 1024;
-/** It says so when it has taken so many. */
-const TAKEN_BYTES = WINDOW_BYTES / 4;
 /** Messages that wait for the other node. A single one may be longer. */
 export const QUEUE_BYTES_MAX = 32 * 1024 * 1024;
 /** The connection takes nothing for now: Raft has filled it. */
@@ -63,13 +61,11 @@ export class PeerLink {
   #isAnew = true;
   #telling: Telling | undefined;
   #answers: Bytes[] = [];
-  /** Those before `#head` are sent. */
-  #queue: Bytes[] = [];
-  #head = 0;
+  readonly #queue = new Queue<Bytes>();
   #queueBytes = 0;
-  #untakenBytes = 0;
-  /** Of the other's messages: taken, and not told yet; and the parts of one that is not whole. */
-  #takenBytes = 0;
+  readonly #window = new MessageWindow();
+  readonly #taken = new TakenMessages();
+  /** Of a message of the other that is not whole. */
   #parts: Bytes[] = [];
   #cancelRetry: CancelTimer | undefined;
 
@@ -124,7 +120,7 @@ export class PeerLink {
 
   /** Whether messages wait for the other, or more are under way than it would take without a word. */
   get isBehind(): boolean {
-    return this.isUp && (this.#queueBytes > 0 || this.#untakenBytes >= TAKEN_BYTES);
+    return this.isUp && (this.#queueBytes > 0 || this.#window.awaitsWord);
   }
 
   /** `message`: its frame, which must not change any more. False when it is given up. */
@@ -153,23 +149,22 @@ export class PeerLink {
   }
 
   #trySend(body: Bytes): boolean {
-    if (this.#untakenBytes > 0 && this.#untakenBytes + body.length > WINDOW_BYTES) return false;
+    if (!this.#window.hasRoom(body.length)) return false;
     if (!this.#host.transport.send(this.node, encodePubSubFrame(body))) return false;
-    this.#untakenBytes += body.length;
+    this.#window.onSent(body.length);
     return true;
   }
 
-  onTaken(sizeBytes: number): void {
-    this.#untakenBytes = Math.max(0, this.#untakenBytes - sizeBytes);
+  onTaken(taken: Taken): void {
+    this.#window.onTaken(taken);
     this.flush();
   }
 
   /** A frame of a message has come from the other, and is dealt with. */
   take(sizeBytes: number): void {
-    this.#takenBytes += sizeBytes;
-    if (this.#takenBytes < TAKEN_BYTES) return;
-    this.#answers.push(encodeTaken(this.#takenBytes));
-    this.#takenBytes = 0;
+    const taken = this.#taken.add(sizeBytes);
+    if (taken === undefined) return;
+    this.#answers.push(encodeTaken(taken));
     this.flush();
   }
 
@@ -185,9 +180,9 @@ export class PeerLink {
   }
 
   /** The other tells its topics anew; that may come between the parts of a message. */
-  beginAnew(): void {
+  beginAnew(countsFrames: boolean): void {
     this.hasToldAll = false;
-    this.#takenBytes = 0;
+    if (countsFrames) this.#window.countFrames();
   }
 
   // --- Sending ---
@@ -229,17 +224,11 @@ export class PeerLink {
   }
 
   #sendMessages(): boolean {
-    while (this.#head < this.#queue.length) {
-      const body = this.#queue[this.#head];
-      const isWindowFull = this.#untakenBytes > 0 && this.#untakenBytes + body.length > WINDOW_BYTES;
-      if (isWindowFull) break;
+    for (let body = this.#queue.peek(); body !== undefined; body = this.#queue.peek()) {
+      if (!this.#window.hasRoom(body.length)) break;
       if (!this.#trySend(body)) return false;
       this.#queueBytes -= body.length;
-      this.#head += 1;
-    }
-    if (this.#head > 0 && (this.#head === this.#queue.length || this.#head >= 1024)) {
-      this.#queue = this.#queue.slice(this.#head);
-      this.#head = 0;
+      this.#queue.shift();
     }
     return true;
   }

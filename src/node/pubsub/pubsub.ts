@@ -246,7 +246,7 @@ export class PubSub implements PubSubControl {
         link.onHeard(frame.number);
         break;
       case "taken":
-        link.onTaken(frame.bytes);
+        link.onTaken(frame);
         break;
       case "message":
         this.#onMessage(link, frame.message, body.length);
@@ -278,10 +278,10 @@ export class PubSub implements PubSubControl {
     return this.#lastNumber;
   }
 
-  #onTopics(link: PeerLink, { number, isAnew, isAll, topics }: TopicsFrame): void {
+  #onTopics(link: PeerLink, { number, isAnew, isAll, countsFrames, topics }: TopicsFrame): void {
     if (isAnew && number !== link.lastTold) {
       this.#forget(link.node);
-      link.beginAnew();
+      link.beginAnew(countsFrames);
     }
     link.lastTold = number;
     for (const { kind, name, subscribers } of topics) {

@@ -26,7 +26,7 @@ function newLink() {
 test("a message stays whole when the other node tells its first topics between two parts", () => {
   const { link, join } = newLink();
   join("a", "first");
-  link.beginAnew();
+  link.beginAnew(true);
   assert.equal(join("b", "last"), "ab");
 });
 

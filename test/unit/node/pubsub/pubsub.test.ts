@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { SimProcess, World } from "../../../../sim/world/world.js";
 import { concatBytes, latin1ToBytes } from "../../../../src/core/bytes.js";
 import { type NodeId, nodeId } from "../../../../src/core/ids.js";
+import { listOf } from "../../../../src/core/lists.js";
 import { decodeFrame } from "../../../../src/node/protocol/peer-frames.js";
 import type {
   PublishedMessage,
@@ -11,6 +12,7 @@ import type {
   TopicKind,
 } from "../../../../src/node/protocol/pubsub-control.js";
 import { WORK_A_TURN } from "../../../../src/node/pubsub/delivery-pace.js";
+import { WINDOW_FRAMES } from "../../../../src/node/pubsub/message-window.js";
 import { QUEUE_BYTES_MAX } from "../../../../src/node/pubsub/peer-link.js";
 import { PubSub } from "../../../../src/node/pubsub/pubsub.js";
 import { LogRecorder } from "../../../support/log-recorder.js";
@@ -204,6 +206,56 @@ test("long messages leave the connection to others in between, and keep their pl
   const expected = messages.map((text) => `c: ${text.length > 100 ? `${text.length} bytes` : text}`);
   assert.deepEqual(listener.got, expected);
   assert(mostBytes > 500_000 && mostBytes < 1_200_000, `${mostBytes} bytes were under way`);
+});
+
+test("short messages are under way by the thousands at most, and all arrive in their order", async () => {
+  const peers = new Peers(2);
+  const [first, second] = peers.nodes;
+  const { got } = await listen(peers, second, "channel", "c");
+  second.process.turnGapMs = 5;
+  const texts = listOf(5 * WINDOW_FRAMES, String);
+  const before = peers.frames;
+  for (const text of texts) publish(first, "c", text);
+  let mostFrames = 0;
+  await peers.world.run(5_000, () => {
+    mostFrames = Math.max(mostFrames, peers.frames - before - got.length);
+    return got.length === texts.length;
+  });
+  assert.deepEqual(
+    got,
+    texts.map((text) => `c: ${text}`),
+  );
+  // The answers are frames too.
+  assert(
+    mostFrames >= WINDOW_FRAMES && mostFrames <= WINDOW_FRAMES + 20,
+    `${mostFrames} frames were under way`,
+  );
+});
+
+test("short messages that came before the other node listened take up no room", async () => {
+  const peers = new Peers(2);
+  const [first, second] = peers.nodes;
+  peers.deaf.add("n1>n2");
+  for (let i = 0; i < WINDOW_FRAMES; i += 1) publish(first, "c", "too early");
+  peers.deaf.clear();
+  const { got } = await listen(peers, second, "channel", "c");
+  publish(first, "c", "heard");
+  await peers.pass(10);
+  assert.deepEqual(got, ["c: heard"]);
+});
+
+test("a node that counts only bytes is sent a whole window of them", () => {
+  const peers = new Peers(2);
+  const [first, second] = peers.nodes;
+  const lastTopicsAnew = latin1ToBytes("\x00\x01\x00\x00\x00\x00\x00\x03\x00\x01c\x01");
+  const takenQuarter = latin1ToBytes("\x04\x80\x80\x10");
+  first.pubsub.onFrame(second.id, lastTopicsAnew);
+  const before = peers.frames;
+  // Frames of 64 bytes.
+  for (let i = 0; i < 30_000; i += 1) publish(first, "c", "x".repeat(60));
+  assert.equal(peers.frames - before, 16_384);
+  first.pubsub.onFrame(second.id, takenQuarter);
+  assert.equal(peers.frames - before, 16_384 + 4_096);
 });
 
 test("messages for a node that does not take them are given up at a bound, and the others get theirs", async () => {
