@@ -32,6 +32,9 @@ const TIMEOUT_MS = 600 * SECOND_MS;
 /** So many of the files that took longest are named at the end. */
 const SLOWEST = 12;
 
+/** Of those that test/support/long-tests.ts has left out. */
+const isLong = (skipped) => skipped.endsWith(": long");
+
 const problems = (lines) => ({ status: lines.length > 0 ? 1 : 0, output: lines.join("\n") });
 const write = (text) => process.stdout.write(text);
 
@@ -52,8 +55,9 @@ function runCheck([name, check]) {
 await runMain(async () => {
   const isAll = process.argv.includes("--all");
   const words = process.argv.slice(2).filter((word) => word !== "--all");
-  /** @type {{ passed: number, failed: number, skipped: string[] }} */
-  const totals = { passed: 0, failed: 0, skipped: [] };
+  const isShort = words.length === 0 && !isAll;
+  /** @type {{ passed: number, failed: number, long: number, skipped: string[] }} */
+  const totals = { passed: 0, failed: 0, long: 0, skipped: [] };
   /** @type {[file: string, tookMs: number][]} */
   const took = [];
   // Not above: a Node.js that is too old has no node:test, and is to say so in words.
@@ -85,6 +89,7 @@ await runMain(async () => {
   const scratch = mkdtempSync(join(tmpdir(), "minikey-test-"));
   process.once("exit", () => rmSync(scratch, { recursive: true, force: true, maxRetries: 3 }));
   process.env.TMPDIR = scratch;
+  process.env.MINIKEYDB_TEST_SHORT = isShort ? "1" : "0";
   // Some releases of Node.js keep what npm has compiled there.
   process.env.NODE_DISABLE_COMPILE_CACHE = "1";
   // Node.js reads these certificates at every start, which can take longer than all else. Only npm may need them.
@@ -116,7 +121,8 @@ await runMain(async () => {
     if (stopping.signal.aborted) return;
     totals.passed += result.passed;
     totals.failed += result.failed;
-    totals.skipped.push(...result.skipped);
+    totals.long += result.skipped.filter(isLong).length;
+    totals.skipped.push(...result.skipped.filter((skipped) => !isLong(skipped)));
     took.push(...result.tookMs);
     line(suite.name, `${result.passed} passed, ${result.failed} failed`, startMs);
     for (const note of result.notes) write(`  ${note}\n`);
@@ -129,7 +135,8 @@ await runMain(async () => {
   const slowest = took.sort(([, a], [, b]) => b - a).slice(0, SLOWEST);
   const named = slowest.map(([file, ms]) => `${file} ${Math.round(ms / SECOND_MS)} s`);
   if (words.length === 0) write(`slowest: ${named.join(", ")}\n`);
-  if (words.length === 0 && !isAll) write(`${LONG_FILES} long files are left to: npm test -- --all\n`);
+  if (isShort)
+    write(`${LONG_FILES} long files and ${totals.long} long tests are left to: npm test -- --all\n`);
   for (const skipped of totals.skipped) write(`skipped: ${skipped}\n`);
   const tail = totals.skipped.length > 0 ? `, ${totals.skipped.length} skipped` : "";
   write(`${totals.passed} passed, ${totals.failed} failed${tail}\n`);

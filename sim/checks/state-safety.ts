@@ -9,6 +9,7 @@ import type { GroupId, NodeId } from "../../src/core/ids.js";
 import { isCollection } from "../../src/core/value-types.js";
 import { readRecord } from "../../src/node/partition/record.js";
 import type { GroupStore, StoredValue, TableName } from "../../src/ports/storage-engine.js";
+import { fingerprintOf } from "../world/fingerprint.js";
 import type { Trace } from "../world/trace.js";
 import type { RefusedWrites } from "./refused-writes.js";
 import type { Report } from "./violation.js";
@@ -121,7 +122,7 @@ export class StateSafety {
     const { version } = entry;
     this.#refusedWrites.onWritten(node, key, entry);
     const keyHash = this.#hashOf(key);
-    const hash = crc32c(room.bytes, room.start, room.end, keyHash);
+    const hash = fingerprintOf(room.bytes.subarray(room.start, room.end), keyHash);
     this.#trace.note(WRITTEN, group, hash);
     if (this.#trace.isWritten) this.#trace.say(node, `applies   ${group}: ${key} gets version ${version}`);
     // A large collection is copied, and edited, part by part, and keeps its version meanwhile.

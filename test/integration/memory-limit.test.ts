@@ -17,7 +17,7 @@ import { waitFor } from "../support/wait.js";
 
 const LITTLE_MEMORY = "--import=data:text/javascript,process.constrainedMemory=()=>2**24";
 const OOM = /OOM command not allowed: node n1 has no memory left for the keyspace fast/;
-const VALUE = "x".repeat(1_500);
+const VALUE = "x".repeat(6_000);
 
 const isStored = async (redis: Redis, key: string): Promise<boolean> =>
   (await redis.set(key, VALUE).catch((error: Error) => assert.match(error.message, OOM))) === "OK";

@@ -5,6 +5,7 @@ import { EditableTree, EMPTY_ROOT, PAGE_BYTES_MAX } from "../../../src/collectio
 import { type NodeBytes, type Shape, spanOf } from "../../../src/collections/node.js";
 import { Tree } from "../../../src/collections/tree.js";
 import { concatBytes, latin1ToBytes } from "../../../src/core/bytes.js";
+import { IN_SHORT_RUNS } from "../../support/long-tests.js";
 import { MemoryPages } from "../../support/memory-pages.js";
 
 const ORDERED: Shape = { hasKeys: true, hasValues: true, isHashed: false };
@@ -55,7 +56,9 @@ class Kept {
   }
 }
 
-test("a tree with keys does what a sorted map does, whatever is put in, replaced and removed", () => {
+test("a tree with keys does what a sorted map does, whatever is put in, replaced and removed", {
+  skip: IN_SHORT_RUNS,
+}, () => {
   for (let seed = 1; seed <= 4; seed += 1) {
     const random = new SeededRandom(seed);
     const kept = new Kept(seed % 2 === 0 ? HASHED : ORDERED);

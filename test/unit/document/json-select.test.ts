@@ -5,6 +5,7 @@ import { asBytes } from "../../../src/core/bytes.js";
 import { parseJsonPath } from "../../../src/document/json-path.js";
 import { selectPlaces } from "../../../src/document/json-select.js";
 import { DocumentWork } from "../../../src/document/json-work.js";
+import { IN_SHORT_RUNS } from "../../support/long-tests.js";
 import { parseJson } from "../../support/parse-json.js";
 import { anyDocument, escapedJson, type Json } from "./documents.js";
 import { anyStep, pathText, valueAt, waysOf } from "./json-model.js";
@@ -140,7 +141,7 @@ test("what is no path is refused, with the column of what is wrong", () => {
   }
 });
 
-test("a path that would take long is refused, soon", () => {
+test("a path that would take long is refused, soon", { skip: IN_SHORT_RUNS }, () => {
   const wide = `[${"[0,0],".repeat(5_000)}0]`;
   const long = `[${"0,".repeat(500_000)}0]`;
   const fields = `{"l":${long}}`;

@@ -6,6 +6,7 @@ import { asBytes } from "../../../src/core/bytes.js";
 import { RecordTextParser } from "../../../src/document/record-parser.js";
 import { printEntry } from "../../../src/document/record-printer.js";
 import { anyCharacter } from "../../support/any-character.js";
+import { IN_SHORT_RUNS } from "../../support/long-tests.js";
 
 const parser = new RecordTextParser();
 
@@ -149,7 +150,7 @@ test("sets are nested 128 deep at most", () => {
   assert.deepEqual(parse(nested(129)), [128 * 7 + 6, "nested more than 128 deep"]);
 });
 
-test("the shortest pairs fit, though JSON takes more room than they do", () => {
+test("the shortest pairs fit, though JSON takes more room than they do", { skip: IN_SHORT_RUNS }, () => {
   const names = Array.from({ length: 90 }, (_, i) => String.fromCharCode(33 + i)).filter((c) =>
     /[a-zA-Z0-9]/.test(c),
   );

@@ -8,6 +8,7 @@ import { replicaId } from "../../../src/core/ids.js";
 import { BatchReader, BatchWriter, checkBatch } from "../../../src/eventual/batch.js";
 import { readEventual, recordBytes, writeEventual } from "../../../src/eventual/record.js";
 import type { EventualRecord } from "../../../src/eventual/types.js";
+import { IN_SHORT_RUNS } from "../../support/long-tests.js";
 import { ORIGINS, records } from "./record-generators.js";
 import { sameRecord } from "./same-record.js";
 
@@ -101,7 +102,9 @@ test("a large batch is handed over as it is, and the next one is written elsewhe
 
 const isRefusal = (error: unknown): boolean => error instanceof MinikeyError && error.code === "PROTOCOL";
 
-test("a batch cut short, or with other bytes, is refused or a batch, and never read past its end", () => {
+test("a batch cut short, or with other bytes, is refused or a batch, and never read past its end", {
+  skip: IN_SHORT_RUNS,
+}, () => {
   const change = fc.tuple(fc.nat(), fc.integer({ min: 0, max: 255 }));
   fc.assert(
     fc.property(

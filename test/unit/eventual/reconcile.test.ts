@@ -24,6 +24,7 @@ import {
 } from "../../../src/eventual/sync-message.js";
 import { VersionVector } from "../../../src/eventual/version-vector.js";
 import { StepReads } from "../../../src/node/preloading/step-reads.js";
+import { IN_SHORT_RUNS } from "../../support/long-tests.js";
 import { NotingPreloader } from "../../support/noting-preloader.js";
 
 /** Of few leaves, so that each has many keys. */
@@ -386,7 +387,9 @@ function step(pair: Pair, what: Step, pick: number): void {
   }
 }
 
-test("whatever is lost, late or there twice, a vector is taken over only by who has what it says", (t) => {
+test("whatever is lost, late or there twice, a vector is taken over only by who has what it says", {
+  skip: IN_SHORT_RUNS,
+}, (t) => {
   let adoptions = 0;
   fc.assert(
     fc.property(

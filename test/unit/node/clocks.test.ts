@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { SimCluster, SimNode } from "../../../sim/cluster/cluster.js";
 import { loadLua } from "../../../sim/cluster/node-scripts.js";
+import { IN_SHORT_RUNS } from "../../support/long-tests.js";
 import { replies } from "./connections.js";
 import { ask, keysApart, pass, startedCluster, until } from "./scenario.js";
 
@@ -69,7 +70,9 @@ test("so they do when all nodes were restarted in between", async () => {
   await checkKeys(cluster, cluster.nodes[2]);
 });
 
-test("one clock of three that is off, ahead or behind, moves nobody's time, whoever leads", async () => {
+test("one clock of three that is off, ahead or behind, moves nobody's time, whoever leads", {
+  skip: IN_SHORT_RUNS,
+}, async () => {
   for (const offMs of [HOUR_MS, -HOUR_MS]) {
     const cluster = await startedCluster({ partitions: PARTITIONS, skewMs: 0 });
     await pass(cluster, 1_000);

@@ -8,6 +8,7 @@ import { SimCluster } from "../../../sim/cluster/cluster.js";
 import { MinikeyError } from "../../../src/core/errors.js";
 import { type KeyspaceId, keyspaceOf, META_GROUP } from "../../../src/core/ids.js";
 import type { KeyspaceInfo } from "../../../src/node/protocol/database.js";
+import { IN_SHORT_RUNS } from "../../support/long-tests.js";
 import { ask, keysApart, partitionOfKey, pass, startedCluster, until } from "./scenario.js";
 
 async function createKeyspace(cluster: SimCluster, name: string): Promise<KeyspaceInfo> {
@@ -215,7 +216,7 @@ test("a node can be stopped at any moment of its start", async () => {
   }
 });
 
-test("when the leader stops, the others write on within 200 ms", async () => {
+test("when the leader stops, the others write on within 200 ms", { skip: IN_SHORT_RUNS }, async () => {
   for (let seed = 1; seed <= 5; seed += 1) {
     const cluster = await startedCluster({ seed, partitions: 6 });
     const { world } = cluster;
@@ -272,7 +273,9 @@ test("a node whose clock is fast still shows what has not expired by the leader'
   }
 });
 
-test("nodes without a replica go on soon after the leader that they talk to has died", async () => {
+test("nodes without a replica go on soon after the leader that they talk to has died", {
+  skip: IN_SHORT_RUNS,
+}, async () => {
   for (let seed = 1; seed <= 5; seed += 1) {
     const cluster = await startedCluster({ seed, nodes: 5, partitions: 4 });
     const { world } = cluster;
@@ -312,7 +315,9 @@ test("nodes without a replica go on soon after the leader that they talk to has 
   }
 });
 
-test("a transaction whose coordinator dies is done everywhere or nowhere, and holds nothing for long", async () => {
+test("a transaction whose coordinator dies is done everywhere or nowhere, and holds nothing for long", {
+  skip: IN_SHORT_RUNS,
+}, async () => {
   let afterVotes = 0;
   for (let seed = 1; seed <= 8; seed += 1) {
     const cluster = await startedCluster({ seed });
@@ -334,7 +339,9 @@ test("a transaction whose coordinator dies is done everywhere or nowhere, and ho
   assert(afterVotes > 0, "no coordinator died while it mattered");
 });
 
-test("a node that lost its disk is in no majority before it has caught up", async () => {
+test("a node that lost its disk is in no majority before it has caught up", {
+  skip: IN_SHORT_RUNS,
+}, async () => {
   const cluster = await startedCluster();
   const [first, second, third] = cluster.nodes;
   assert.equal(await ask(cluster, first, ["SET", "key", "1"]), "OK");

@@ -7,6 +7,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { newContext } from "../../../sim/cluster/client.js";
 import { SimCluster, type SimNode } from "../../../sim/cluster/cluster.js";
+import { IN_SHORT_RUNS } from "../../support/long-tests.js";
 import { ask, startedCluster, until } from "./scenario.js";
 
 /** Of a life: between operations of the disk a write or two is answered. */
@@ -76,7 +77,9 @@ const FIRST = 16;
 const STEP = 13;
 const LAST = 500;
 
-test("a node gives up at any refused operation of its disk, answers no write afterwards, and has all that it answered", async (t) => {
+test("a node gives up at any refused operation of its disk, answers no write afterwards, and has all that it answered", {
+  skip: IN_SHORT_RUNS,
+}, async (t) => {
   const seen = { log: 0, checkpoint: 0 };
   for (let n = 1; n <= LAST; n += n < FIRST ? 1 : STEP) {
     const cluster = await startedCluster({ seed: n, nodes: 1, replicas: 1, partitions: 2, storage: "files" });

@@ -7,6 +7,7 @@ import { FillPace } from "../../../src/node/eventual/links/fill-pace.js";
 import { REBALANCE_PACES, type RebalancePace } from "../../../src/node/protocol/database.js";
 import { SnapshotPace } from "../../../src/node/replication/snapshot-pace.js";
 import { SnapshotSender } from "../../../src/node/replication/snapshot-sender.js";
+import { IN_SHORT_RUNS } from "../../support/long-tests.js";
 import { ask, outcomeOf, pass, startedCluster, until } from "./scenario.js";
 
 const NAME = "filled";
@@ -49,7 +50,9 @@ test("the pace holds on the node that was asked at once, then on all, and after 
   await until(cluster, "all are fast", () => paces() === "fast,fast,fast");
 });
 
-test("a snapshot that is under way ends its rests, and does not begin anew", async (t) => {
+test("a snapshot that is under way ends its rests, and does not begin anew", {
+  skip: IN_SHORT_RUNS,
+}, async (t) => {
   const cluster = await filledNode("strong", 20_000);
   const [first, second] = cluster.nodes;
   const turns = t.mock.method(SnapshotPace.prototype, "awaitTurn").mock;
@@ -70,7 +73,9 @@ test("a snapshot that is under way ends its rests, and does not begin anew", asy
   assert.ok(Math.max(...steps) > 1_000_000, "chunks are full");
 });
 
-test("a snapshot that is gentle again does not rest for the time in which it was fast", async (t) => {
+test("a snapshot that is gentle again does not rest for the time in which it was fast", {
+  skip: IN_SHORT_RUNS,
+}, async (t) => {
   const cluster = await filledNode("strong", 40_000);
   const [first, second] = cluster.nodes;
   const turns = t.mock.method(SnapshotPace.prototype, "awaitTurn").mock;

@@ -6,6 +6,7 @@ import { newContext } from "../../../sim/cluster/client.js";
 import type { SimCluster, SimNode } from "../../../sim/cluster/cluster.js";
 import type { NodeId } from "../../../src/core/ids.js";
 import type { KeyspaceInfo, RecoveryPlan } from "../../../src/node/protocol/database.js";
+import { IN_SHORT_RUNS } from "../../support/long-tests.js";
 import { ask, keysApart, outcomeOf, partitionOfKey, pass, startedCluster, until } from "./scenario.js";
 
 const SILENT_MS = 6_000;
@@ -86,7 +87,9 @@ test("the node that is left of two takes writes again, the other one is refused,
   await until(cluster, "a node that joins has a replica of each partition", hasAll);
 });
 
-test("two that are left of five serve every partition, also those of which nothing is left", async () => {
+test("two that are left of five serve every partition, also those of which nothing is left", {
+  skip: IN_SHORT_RUNS,
+}, async () => {
   const cluster = await startedCluster({ nodes: 5, partitions: 10, storage: "model" });
   const [first, second, ...lost] = cluster.nodes;
   const partitions = Array.from({ length: 10 }, (_, i) => i);

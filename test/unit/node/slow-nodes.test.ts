@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { newContext } from "../../../sim/cluster/client.js";
 import type { SimCluster } from "../../../sim/cluster/cluster.js";
+import { IN_SHORT_RUNS } from "../../support/long-tests.js";
 import { keysApart, pass, startedCluster, until } from "./scenario.js";
 
 const PARTITIONS = 3;
@@ -36,7 +37,9 @@ function watchSecond(cluster: SimCluster): { isLeading: boolean; returns: number
   return seen;
 }
 
-test("leaders leave a node whose disk is slow, stay away, and come back when it is well", async () => {
+test("leaders leave a node whose disk is slow, stay away, and come back when it is well", {
+  skip: IN_SHORT_RUNS,
+}, async () => {
   const cluster = await startedCluster({ nodes: 3, partitions: PARTITIONS, storage: "model" });
   const [, second] = cluster.nodes;
   const seen = watchSecond(cluster);

@@ -5,6 +5,7 @@ import { newContext } from "../../../sim/cluster/client.js";
 import type { SimCluster, SimNode } from "../../../sim/cluster/cluster.js";
 import { MinikeyError } from "../../../src/core/errors.js";
 import type { KeyspaceId } from "../../../src/core/ids.js";
+import { IN_SHORT_RUNS } from "../../support/long-tests.js";
 import { outcomeOf, pass, startedCluster, until } from "./scenario.js";
 
 const PIPELINES = [
@@ -34,7 +35,9 @@ async function keepAsking(cluster: SimCluster, sim: SimNode, keyspace: KeyspaceI
 }
 
 for (const consistency of ["strong", "eventual"] as const) {
-  test(`all that is asked of one that is being split is answered, and no node stops: ${consistency}`, async () => {
+  test(`all that is asked of one that is being split is answered, and no node stops: ${consistency}`, {
+    skip: IN_SHORT_RUNS,
+  }, async () => {
     for (let seed = 1; seed <= 8; seed += 1) {
       const cluster = await startedCluster({ seed, partitions: 1, storage: "model" });
       const node = cluster.nodes[0].node!;

@@ -7,6 +7,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type GroupReads, simulateGroup } from "../../../sim/group/simulate-group.js";
+import { IN_SHORT_RUNS } from "../../support/long-tests.js";
 
 const SEEDS = 300;
 
@@ -28,11 +29,13 @@ function live(group: GroupReads, scenario: string, print: (line: string) => void
   print(`${SEEDS} lives: ${terms} elections, ${writes} proposals taken, ${reads} reads answered`);
 }
 
-test("no random life of a group breaks safety, and each comes to agree when it heals", (t) => {
+test("no random life of a group breaks safety, and each comes to agree when it heals", {
+  skip: IN_SHORT_RUNS,
+}, (t) => {
   live("quorum", "group", (line) => t.diagnostic(line));
 });
 
-test("a lease never lets a read miss a write while clocks run at one speed", (t) => {
+test("a lease never lets a read miss a write while clocks run at one speed", { skip: IN_SHORT_RUNS }, (t) => {
   live("lease", "group-lease", (line) => t.diagnostic(line));
 });
 

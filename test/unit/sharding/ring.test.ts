@@ -3,6 +3,7 @@ import { describe, it, type TestContext } from "node:test";
 import * as fc from "fast-check";
 import { keyspaceId, type NodeId, nodeId } from "../../../src/core/ids.js";
 import { placeReplicas } from "../../../src/sharding/ring.js";
+import { IN_SHORT_RUNS } from "../../support/long-tests.js";
 
 const nodesNamed = (count: number, prefix = "n"): NodeId[] =>
   Array.from({ length: count }, (_, i) => nodeId(`${prefix}${i + 1}`));
@@ -89,7 +90,7 @@ describe("the ring", () => {
     ]);
   });
 
-  it("gives no node much more than its share", () => {
+  it("gives no node much more than its share", { skip: IN_SHORT_RUNS }, () => {
     fc.assert(
       fc.property(cluster, ({ nodes, partitions, replicas, salt }) => {
         const placement = place(nodes.map(nodeId), partitions, replicas, salt);
@@ -117,7 +118,9 @@ describe("the ring", () => {
     assert.deepEqual(loadsOf(placement, nodes), [27, 20, 36, 37]);
   });
 
-  it("moves about 1/N of the replicas when a node joins or leaves, and stays balanced", (t: TestContext) => {
+  it("moves about 1/N of the replicas when a node joins or leaves, and stays balanced", {
+    skip: IN_SHORT_RUNS,
+  }, (t: TestContext) => {
     for (const [count, partitions] of [
       [3, 64],
       [4, 64],

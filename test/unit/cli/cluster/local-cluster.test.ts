@@ -7,6 +7,7 @@ import { type NodePlan, planNodes } from "../../../../src/cli/cluster/layout.js"
 import { LocalCluster, type LocalClusterOptions } from "../../../../src/cli/cluster/local-cluster.js";
 import { plainLogLine } from "../../../../src/cli/cluster/node-process.js";
 import { freePorts } from "../../../../torture/machine/ports.js";
+import { IN_SHORT_RUNS } from "../../../support/long-tests.js";
 import { makeTempDir } from "../../../support/temp-dir.js";
 import { waitFor } from "../../../support/wait.js";
 
@@ -73,7 +74,9 @@ test("the last words of an earlier run do not make a failure a removal", async (
   await assert.rejects(cluster.start(), /n2 did not start/);
 });
 
-test("a node that is never ready is named with its log, and the others are stopped", async (t) => {
+test("a node that is never ready is named with its log, and the others are stopped", {
+  skip: IN_SHORT_RUNS,
+}, async (t) => {
   const { cluster, plans } = await makeCluster(t, { n3: "never-ready" }, { readyTimeoutMs: 5_000 });
   await assert.rejects(cluster.start(), (error: Error) => {
     assert.ok(

@@ -4,6 +4,7 @@ import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import * as fc from "fast-check";
 import { Glob } from "../../../../src/commands/glob/glob.js";
+import { IN_SHORT_RUNS } from "../../../support/long-tests.js";
 
 /**
  * What a pattern means, said as simply as can be, without sets: a star takes any number of characters, tried
@@ -138,7 +139,7 @@ describe("glob patterns", () => {
     }
   });
 
-  it("take memory of about their own size", () => {
+  it("take memory of about their own size", { skip: IN_SHORT_RUNS }, () => {
     setFlagsFromString("--expose-gc");
     const collect = runInNewContext("gc") as () => void;
     const usedBytes = (): number => {

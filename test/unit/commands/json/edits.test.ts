@@ -7,6 +7,7 @@ import { canonicalJson } from "../../../../src/codec/json-canonical.js";
 import { anyCharacter } from "../../../support/any-character.js";
 import { argsOf, type Plain, plain } from "../../../support/commands.js";
 import { HandClock } from "../../../support/hand-clock.js";
+import { IN_SHORT_RUNS } from "../../../support/long-tests.js";
 import { MemoryDatabase } from "../../../support/memory-database.js";
 import { parseJson } from "../../../support/parse-json.js";
 import { anyDocument, escapedJson, type Json } from "../../document/documents.js";
@@ -159,7 +160,7 @@ const anyOperation: fc.Arbitrary<Operation> = fc.oneof(
 
 const anyCase = fc.tuple(anyDocument, fc.array(anyStep, { maxLength: 3 }), anyOperation, fc.boolean());
 
-test("an edit gives the document that the model gives, in canonical text", () => {
+test("an edit gives the document that the model gives, in canonical text", { skip: IN_SHORT_RUNS }, () => {
   let edited = 0;
   fc.assert(
     fc.property(anyCase, ([document, steps, [name, words, model], isEscaped]) => {

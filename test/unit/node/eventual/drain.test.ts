@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { newContext } from "../../../../sim/cluster/client.js";
 import { setDraining } from "../../../../sim/faults/move-faults.js";
 import { holdersIn } from "../../../../src/node/cluster/map/moved-partitions.js";
+import { IN_SHORT_RUNS } from "../../../support/long-tests.js";
 import { ask, pass, until } from "../scenario.js";
 import { eventualCluster } from "./eventual-cluster.js";
 
@@ -47,7 +48,9 @@ test("no command fails at any level while a node is emptied, and what was writte
   }
 });
 
-test("a replica leaves soon under steady writes, though those that stay have slower disks", async () => {
+test("a replica leaves soon under steady writes, though those that stay have slower disks", {
+  skip: IN_SHORT_RUNS,
+}, async () => {
   const { cluster, keyspace } = await eventualCluster(3, { nodes: 4, partitions: 1 });
   const [writing, leaving, ...slow] = cluster.nodes;
   for (const { durable } of slow)

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { World } from "../../../../sim/world/world.js";
 import { keyspaceOf } from "../../../../src/core/ids.js";
 import { countedIn } from "../../../../src/node/cluster/map/moved-partitions.js";
+import { IN_SHORT_RUNS } from "../../../support/long-tests.js";
 import { EventualPartition, type PartitionNode } from "./eventual-partition.js";
 import { runLives } from "./partition-life.js";
 import { GROUP, leaving } from "./partition-map.js";
@@ -277,6 +278,8 @@ test("a counter expires for good though the replica that added to it last is gon
   assert.ok(partition.isEqual);
 });
 
-test("in no random life is something lost, or does something deleted come back, while the partition moves", async (t) => {
+test("in no random life is something lost, or does something deleted come back, while the partition moves", {
+  skip: IN_SHORT_RUNS,
+}, async (t) => {
   t.diagnostic(await runLives({ mayMove: true }, 30, "unit/node/eventual/moves"));
 });

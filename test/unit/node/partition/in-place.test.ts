@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { type TestContext, test } from "node:test";
+import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { ByteWriter } from "../../../../src/codec/byte-writer.js";
 import type { Reply, Slice } from "../../../../src/commands/reply.js";
@@ -17,6 +17,7 @@ import { silentLogger } from "../../../../src/platform/logger.js";
 import type { GroupStore, StorageEngine } from "../../../../src/ports/storage-engine.js";
 import { openMemoryEngine } from "../../../../src/storage/memory/engine.js";
 import { contentOf, valueText } from "../../../support/engine-model.js";
+import { IN_SHORT_RUNS } from "../../../support/long-tests.js";
 import { Seeded, testSeed } from "../../../support/seeded.js";
 import { makeTempDir } from "../../../support/temp-dir.js";
 import { apply, GROUP, machineOn, newStore, readOf, type Words } from "./partition-fixture.js";
@@ -105,10 +106,11 @@ const stateOf = ({ view, writtenBytes }: PartitionMachine) => ({
 });
 
 /** A partition whose commands take their usual form. */
-async function usualPartition(t: TestContext) {
+async function usualPartition() {
   const store = await newStore();
   const machine = machineOn(store);
-  t.mock.getter(machine.view.pages, "isUnread", () => false);
+  // Not a mock: that would keep a stack trace of each call.
+  Object.defineProperty(machine.view.pages, "isUnread", { value: false });
   return { store, machine };
 }
 
@@ -174,13 +176,12 @@ const risingAndFalling =
   };
 
 async function compareForms(
-  t: TestContext,
   workload: Workload,
   store: GroupStore,
   { engine, batches = BATCHES }: { readonly engine?: StorageEngine; readonly batches?: number } = {},
 ): Promise<void> {
   const random = new Seeded(SEED);
-  const usual = await usualPartition(t);
+  const usual = await usualPartition();
   const machine = machineOn(store);
   store.onCheckpoint(() => machine.capture());
   let checkpoint: Promise<void> | undefined;
@@ -200,19 +201,23 @@ async function compareForms(
   }
 }
 
-test("replies, stored bytes and numbers of pages are those of the usual form", async (t) => {
-  await compareForms(t, allTypes, await newStore());
+test("replies, stored bytes and numbers of pages are those of the usual form", {
+  skip: IN_SHORT_RUNS,
+}, async () => {
+  await compareForms(allTypes, await newStore());
 });
 
-test("they are where commands on a queue follow each other", async (t) => {
-  await compareForms(t, queues, await newStore());
+test("they are where commands on a queue follow each other", { skip: IN_SHORT_RUNS }, async () => {
+  await compareForms(queues, await newStore());
 });
 
-test("they are in collections of few and large items, after every command", async (t) => {
-  await compareForms(t, fewLargeItems, await newStore(), { batches: 10_000 });
+test("they are in collections of few and large items, after every command", {
+  skip: IN_SHORT_RUNS,
+}, async () => {
+  await compareForms(fewLargeItems, await newStore(), { batches: 10_000 });
 });
 
-test("they are after a command that changes nothing in a root larger than a page", async (t) => {
+test("they are after a command that changes nothing in a root larger than a page", async () => {
   const commands = [
     ["HSET", "h", "a", "1"],
     ["HSET", "h", "b", "2"],
@@ -220,16 +225,18 @@ test("they are after a command that changes nothing in a root larger than a page
     ["HDEL", "h", "b"],
     ["HDEL", "h", "none"],
   ];
-  await compareForms(t, () => commands, await newStore(), { batches: 1 });
+  await compareForms(() => commands, await newStore(), { batches: 1 });
 });
 
-test("they are where trees gain and lose levels, whatever the length of their separators", async (t) => {
+test("they are where trees gain and lose levels, whatever the length of their separators", {
+  skip: IN_SHORT_RUNS,
+}, async () => {
   for (const [prefixBytes, size] of [
     [4, 40],
     [20, 800],
     [330, 200],
   ])
-    await compareForms(t, risingAndFalling(prefixBytes, size), await newStore());
+    await compareForms(risingAndFalling(prefixBytes, size), await newStore());
 });
 
 const ENGINES: Readonly<Record<string, (path: string) => Promise<StorageEngine>>> = {
@@ -244,10 +251,10 @@ const ENGINES: Readonly<Record<string, (path: string) => Promise<StorageEngine>>
 };
 
 for (const [kind, open] of Object.entries(ENGINES)) {
-  test(`they are on the ${kind} engine too, while it saves them`, async (t) => {
+  test(`they are on the ${kind} engine too, while it saves them`, { skip: IN_SHORT_RUNS }, async (t) => {
     const engine = await open(makeTempDir(t));
     try {
-      await compareForms(t, allTypes, await engine.openGroup(GROUP), { engine });
+      await compareForms(allTypes, await engine.openGroup(GROUP), { engine });
     } finally {
       await engine.close();
     }

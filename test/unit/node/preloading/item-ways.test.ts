@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DryRun } from "../../../../src/node/preloading/dry-run.js";
+import { IN_SHORT_RUNS } from "../../../support/long-tests.js";
 import { coldReplica, ITEMS, run, wordsOf } from "./cold-replica.js";
 
 /** `@` is an item, and `%` a number. */
@@ -32,7 +33,9 @@ const COMMANDS = {
 };
 
 for (const [key, commands] of Object.entries(COMMANDS)) {
-  test(`without a dry run, the pages are loaded that a command reads of a ${key}`, async (t) => {
+  test(`without a dry run, the pages are loaded that a command reads of a ${key}`, {
+    skip: IN_SHORT_RUNS,
+  }, async (t) => {
     const { machine, preload, coolDown, loaded, read, missed } = await coldReplica();
     const dryRuns = t.mock.method(DryRun.prototype, "rounds").mock;
     let drawn = 0;

@@ -16,6 +16,7 @@ import { WINDOW_FRAMES } from "../../../../src/node/pubsub/message-window.js";
 import { QUEUE_BYTES_MAX } from "../../../../src/node/pubsub/peer-link.js";
 import { PubSub } from "../../../../src/node/pubsub/pubsub.js";
 import { LogRecorder } from "../../../support/log-recorder.js";
+import { IN_SHORT_RUNS } from "../../../support/long-tests.js";
 
 /** One that notes what it gets. */
 class Listener implements Subscriber {
@@ -378,7 +379,9 @@ test("a subscription is confirmed only when those before it are known, too", asy
   await earlier;
 });
 
-test("at the limit of a node's names, clients can still join those that it has", () => {
+test("at the limit of a node's names, clients can still join those that it has", {
+  skip: IN_SHORT_RUNS,
+}, () => {
   const { pubsub } = new Peers(1).nodes[0];
   const names = Array.from({ length: 1_000_000 }, (_, i) => `${i}`);
   assert.equal(pubsub.subscribe("channel", names, new Listener()), undefined);

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { newContext } from "../../../../sim/cluster/client.js";
 import { MinikeyError } from "../../../../src/core/errors.js";
+import { IN_SHORT_RUNS } from "../../../support/long-tests.js";
 import { ask, keysApart, pass, startedCluster, until } from "../scenario.js";
 
 const KNOWN_AFTER_MS = 1_700;
@@ -67,7 +68,9 @@ test("the first request ever is refused as soon as the next", async () => {
   assert(cluster.world.nowMs - startMs <= 100, `after ${cluster.world.nowMs - startMs} ms`);
 });
 
-test("a fail-over is ridden out: no request that waits for the next leader is refused", async () => {
+test("a fail-over is ridden out: no request that waits for the next leader is refused", {
+  skip: IN_SHORT_RUNS,
+}, async () => {
   for (let seed = 1; seed <= 10; seed += 1) {
     const cluster = await startedCluster({ seed, partitions: 3 });
     const { world } = cluster;

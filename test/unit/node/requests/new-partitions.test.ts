@@ -5,6 +5,7 @@ import { newContext } from "../../../../sim/cluster/client.js";
 import type { SimCluster, SimNode } from "../../../../sim/cluster/cluster.js";
 import { MinikeyError } from "../../../../src/core/errors.js";
 import { selectNumber } from "../../../../src/node/protocol/select-number.js";
+import { IN_SHORT_RUNS } from "../../../support/long-tests.js";
 import { keysApart, pass, startedCluster, until } from "../scenario.js";
 
 const NUMBER = 3;
@@ -55,7 +56,9 @@ function slowDownOpening(cluster: SimCluster, delayMs: number): void {
   }
 }
 
-test("on slow disks the first writes to an unused number are a pause, not an error", async () => {
+test("on slow disks the first writes to an unused number are a pause, not an error", {
+  skip: IN_SHORT_RUNS,
+}, async () => {
   for (let seed = 1; seed <= 6; seed += 1) {
     const cluster = await startedCluster({ seed, partitions: PARTITIONS });
     slowDownLogs(cluster, 400);

@@ -7,6 +7,7 @@ import { RedisConnections } from "../../../../sim/library/redis-connection.js";
 import { NOTHING_WATCHED, transactionWords } from "../../../../sim/workloads/transfers.js";
 import { KeyLine } from "../../../../src/node/waiting/key-line.js";
 import { Lines } from "../../../../src/node/waiting/lines.js";
+import { IN_SHORT_RUNS } from "../../../support/long-tests.js";
 import { ask, outcomeOf, pass, startedCluster, until } from "../scenario.js";
 
 /** Less than the second after which a leader calls the next client anyway. */
@@ -57,7 +58,7 @@ async function started(t: TestContext) {
   return { cluster, leader, followers, got, run, send, consume, add, expect, countReads };
 }
 
-test("an entry costs one XREADGROUP, however many consumers wait", async (t) => {
+test("an entry costs one XREADGROUP, however many consumers wait", { skip: IN_SHORT_RUNS }, async (t) => {
   const { cluster, send, consume, add, expect, countReads, followers } = await started(t);
   await consume(followers[0], "first", "BLOCK 0 STREAMS s >");
   for (let i = 1; i < 1_000; i += 1)

@@ -12,6 +12,7 @@ import { KeyLine } from "../../../../src/node/waiting/key-line.js";
 import { KeyLines } from "../../../../src/node/waiting/key-lines.js";
 import { Lines } from "../../../../src/node/waiting/lines.js";
 import { STEPS_A_TURN } from "../../../../src/node/waiting/task-queue.js";
+import { IN_SHORT_RUNS } from "../../../support/long-tests.js";
 import { ask, mostInOneTurn, narrowLinesTo, pass, startedCluster, until } from "../scenario.js";
 
 const KEYS = 1_000;
@@ -87,7 +88,9 @@ test("while nothing happens, no node looks at a key or at who waits for it", asy
   assert(digests.callCount() > 0, "the nodes compare whom they know of");
 });
 
-test("a crowd comes, gets another leader and goes in short turns, and is called for nothing else", async (t) => {
+test("a crowd comes, gets another leader and goes in short turns, and is called for nothing else", {
+  skip: IN_SHORT_RUNS,
+}, async (t) => {
   const { cluster, leader, followers } = await started(1);
   const called: string[] = [];
   let waits: Wait[] = [];

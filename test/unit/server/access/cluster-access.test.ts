@@ -10,6 +10,7 @@ import { accessTo } from "../../../../src/server/access-to.js";
 import { restoreUsers } from "../../../../src/server/backup/restored-users.js";
 import { HandClock } from "../../../support/hand-clock.js";
 import { LogRecorder } from "../../../support/log-recorder.js";
+import { IN_SHORT_RUNS } from "../../../support/long-tests.js";
 import { MemoryDatabase } from "../../../support/memory-database.js";
 import type { MemoryDocument } from "../../../support/memory-document.js";
 import { waitFor } from "../../../support/wait.js";
@@ -167,7 +168,9 @@ describe("logins", () => {
     assert.equal((await access.authenticate("app", "secret", "10.0.0.1"))?.user, "app");
   });
 
-  it("count for nothing when the user has changed before they are through", async () => {
+  it("count for nothing when the user has changed before they are through", {
+    skip: IN_SHORT_RUNS,
+  }, async () => {
     const { access, clock } = await setUpKnown();
     for (const [rule, isLetIn] of [
       ["off", false],
@@ -190,7 +193,9 @@ describe("logins", () => {
     }
   });
 
-  it("share no comparison with a login that began before the user changed", async () => {
+  it("share no comparison with a login that began before the user changed", {
+    skip: IN_SHORT_RUNS,
+  }, async () => {
     for (const [before, rule, expected] of [
       ["on", "off", undefined],
       ["on", "resetpass", undefined],

@@ -18,6 +18,7 @@ import {
   type OptionKey,
   variableOf,
 } from "../../../../src/server/config/node-config.js";
+import { IN_SHORT_RUNS } from "../../../support/long-tests.js";
 import { makeTempDir } from "../../../support/temp-dir.js";
 
 const load = (sources: Partial<ConfigSources>): Promise<LoadedConfig> =>
@@ -430,7 +431,7 @@ describe("the file", () => {
     assert.ok((await problems({ flags: { config: bomb } })).length > 0);
   });
 
-  it("never does worse than being refused, whatever is in it", async (t) => {
+  it("never does worse than being refused, whatever is in it", { skip: IN_SHORT_RUNS }, async (t) => {
     const key = fc.oneof(fc.constantFrom(...OPTION_KEYS, "__proto__", "toString"), fc.string());
     const document = fc.oneof(
       fc.dictionary(key, fc.jsonValue()).map((value) => Buffer.from(stringify(value))),

@@ -11,6 +11,7 @@ import { type RespServer, startRespServer } from "../../../../src/server/resp/se
 import { ClientTransaction } from "../../../../src/server/resp/transaction.js";
 import { compressedDump } from "../../../support/compressed-dump.js";
 import { LogRecorder } from "../../../support/log-recorder.js";
+import { IN_SHORT_RUNS } from "../../../support/long-tests.js";
 import { MemoryDatabase } from "../../../support/memory-database.js";
 import { encodeRequest, RawConnection } from "../../../support/raw-replies.js";
 import { waitFor } from "../../../support/wait.js";
@@ -278,7 +279,9 @@ describe("MULTI", () => {
     }
   });
 
-  it("leaves out the node's reports beyond 64 MiB, and carries out all else", async () => {
+  it("leaves out the node's reports beyond 64 MiB, and carries out all else", {
+    skip: IN_SHORT_RUNS,
+  }, async () => {
     const reports = Array.from({ length: 200 }, () => "COMMAND");
     const lines = ["MULTI", ...reports, "CLIENT LIST", "CLIENT SETNAME late", "INCR n", "ECHO LIST", "EXEC"];
     const [reply, name] = (await repliesTo(...lines, "CLIENT GETNAME")).slice(-2);
@@ -347,7 +350,9 @@ describe("MULTI", () => {
     await waitFor("both are under way", () => mock.callCount() === 2, { timeoutMs: 5_000 });
   });
 
-  it("holds 262,144 commands at most, of which a few thousand are taken in a turn", async (t) => {
+  it("holds 262,144 commands at most, of which a few thousand are taken in a turn", {
+    skip: IN_SHORT_RUNS,
+  }, async (t) => {
     const connection = await open();
     await say(connection, "MULTI");
     const queue = Reflect.get(ClientTransaction.prototype, "queue");

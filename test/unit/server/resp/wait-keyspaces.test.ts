@@ -5,6 +5,7 @@ import type { SimCluster } from "../../../../sim/cluster/cluster.js";
 import { RedisConnections } from "../../../../sim/library/redis-connection.js";
 import { nodeId } from "../../../../src/core/ids.js";
 import { Requests } from "../../../../src/node/requests/requests.js";
+import { IN_SHORT_RUNS } from "../../../support/long-tests.js";
 import { replies } from "../../node/connections.js";
 import { ask, keysApart, outcomeOf, pass, startedCluster } from "../../node/scenario.js";
 
@@ -40,7 +41,9 @@ test("WAIT waits for the write before it that makes the keyspace of its number",
   assert.deepEqual(await replies(cluster, cluster.nodes[0], lines), ["OK", "OK", 2]);
 });
 
-test("WAIT does not count on level all for a write that one replica has not confirmed", async () => {
+test("WAIT does not count on level all for a write that one replica has not confirmed", {
+  skip: IN_SHORT_RUNS,
+}, async () => {
   for (const write of [["SET k v"], ["MULTI", "SET k v", "EXEC"], ["MSET a 1 b 2 c 3"]]) {
     const cluster = await startedCluster();
     await pass(cluster, 5_000);

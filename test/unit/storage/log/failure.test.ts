@@ -3,6 +3,7 @@ import { describe, it } from "node:test";
 import { seededChance } from "../../../../sim/disk/sim-disk.js";
 import { MinikeyError } from "../../../../src/core/errors.js";
 import { groupId } from "../../../../src/core/ids.js";
+import { IN_SHORT_RUNS } from "../../../support/long-tests.js";
 import { appendTo, entry, hardState, snapshotAt } from "./log-model.js";
 import { LogRun, turn } from "./log-run.js";
 
@@ -82,7 +83,9 @@ function watchFiles({ disk }: LogRun): string[] {
 
 describe("the log, when the disk refuses", () => {
   for (const code of ["EIO", "ENOSPC"]) {
-    it(`tells ${code} once, at any operation, acknowledges nothing more, and loses nothing acknowledged`, async () => {
+    it(`tells ${code} once, at any operation, acknowledges nothing more, and loses nothing acknowledged`, {
+      skip: IN_SHORT_RUNS,
+    }, async () => {
       for (let seed = 1; seed <= 4; seed += 1) {
         let operation = 1;
         while (await liveWithFailure(seed, operation, code)) operation += 1;

@@ -11,6 +11,7 @@ import { MemoryTable, TrieEntries, TrieMemory } from "../../../../src/storage/me
 import { layOut, storedValue, valueText } from "../../../support/engine-model.js";
 import { HandClock } from "../../../support/hand-clock.js";
 import { LogRecorder } from "../../../support/log-recorder.js";
+import { IN_SHORT_RUNS } from "../../../support/long-tests.js";
 import { checkTrie } from "../../../support/trie-shape.js";
 
 const MIB = 1024 * 1024;
@@ -179,7 +180,9 @@ const steps = fc.record({
   slices: fc.nat(30),
 });
 
-test("a table and its snapshots match a model under random writes, and nothing leaks", async () => {
+test("a table and its snapshots match a model under random writes, and nothing leaks", {
+  skip: IN_SHORT_RUNS,
+}, async () => {
   const property = fc.asyncProperty(fc.array(steps, { minLength: 40, maxLength: 40 }), async (sequence) => {
     const bench = await Bench.sparse();
     const { arena, leaves } = bench.memory;

@@ -13,6 +13,7 @@ import {
 } from "../../../../../src/node/cluster/formation/bootstrap-steps.js";
 import type { Identity } from "../../../../../src/node/cluster/identity.js";
 import type { Greeting } from "../../../../../src/ports/transport.js";
+import { IN_SHORT_RUNS } from "../../../../support/long-tests.js";
 
 const N1 = nodeId("n1");
 const N2 = nodeId("n2");
@@ -249,7 +250,9 @@ function randomAction(random: SeededRandom): Action {
 const LIVES = 10_000;
 const ACTIONS = 150;
 
-test("in no life of founders does one that lost its disk take part again as what it was", () => {
+test("in no life of founders does one that lost its disk take part again as what it was", {
+  skip: IN_SHORT_RUNS,
+}, () => {
   for (let seed = 1; seed <= LIVES; seed += 1) {
     const random = new SeededRandom(seed);
     const count = random.pick([2, 3, 3, 5]);

@@ -13,6 +13,7 @@ import { HybridClock } from "../../../../../src/core/hybrid-clock.js";
 import { replicaId } from "../../../../../src/core/ids.js";
 import { EventualState } from "../../../../../src/node/eventual/replicas/state.js";
 import { EventualView } from "../../../../../src/node/eventual/replicas/view.js";
+import { IN_SHORT_RUNS } from "../../../../support/long-tests.js";
 import { GROUP, LoneEventual, recordsOf } from "../eventual-fixture.js";
 
 const SELF = replicaId(65_537);
@@ -172,7 +173,9 @@ async function sameValues(lone: LoneEventual): Promise<void> {
   assert.deepEqual(lone.replica.state.vector, wanted.state.vector);
 }
 
-test("a restart comes back to what was durable, from any checkpoint, and every answered write is in it", async () => {
+test("a restart comes back to what was durable, from any checkpoint, and every answered write is in it", {
+  skip: IN_SHORT_RUNS,
+}, async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(action, { maxLength: 60 }), async (actions) => {
       await new Life(sameRecords).run(actions);

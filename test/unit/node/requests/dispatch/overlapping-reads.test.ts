@@ -9,6 +9,7 @@ import type { RequestContext } from "../../../../../src/node/protocol/database.j
 import { GroupReplica } from "../../../../../src/node/replication/group-replica.js";
 import { CommandStarter } from "../../../../../src/node/requests/dispatch/command-starter.js";
 import { Requests } from "../../../../../src/node/requests/requests.js";
+import { IN_SHORT_RUNS } from "../../../../support/long-tests.js";
 import {
   ask,
   keysApart,
@@ -87,7 +88,9 @@ test("they show the write before them, and not the one behind", async (t) => {
 });
 
 for (const replicas of [3, 1]) {
-  test(`beside writers none shows anything older, and few are asked in vain, with ${replicas} of 3 replicas`, async (t) => {
+  test(`beside writers none shows anything older, and few are asked in vain, with ${replicas} of 3 replicas`, {
+    skip: IN_SHORT_RUNS,
+  }, async (t) => {
     const node = await start(t, replicas);
     const { cluster, starts } = node;
     await sendTogether(node, [["MSET", A, "0", B, "0"]]);

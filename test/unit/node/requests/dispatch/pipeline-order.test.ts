@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { lockedKeys, openTransactions } from "../../../../../sim/checks/replicas.js";
 import { newContext } from "../../../../../sim/cluster/client.js";
 import type { SimCluster, SimNode } from "../../../../../sim/cluster/cluster.js";
+import { IN_SHORT_RUNS } from "../../../../support/long-tests.js";
 import { ask, keysApart, partitionOfKey, pass, startedCluster, until } from "../../scenario.js";
 
 /** Sends all at once; the answers come in the order of the commands. */
@@ -58,7 +59,9 @@ test("large values that are read before a DEL over partitions are still there", 
   assert.equal(answers.filter((answer) => answer === value).length, 5);
 });
 
-test("of two reads of one connection, each of one key or of several, the later shows nothing older", async () => {
+test("of two reads of one connection, each of one key or of several, the later shows nothing older", {
+  skip: IN_SHORT_RUNS,
+}, async () => {
   const cluster = await startedCluster();
   const { nodes, world } = cluster;
   const [a, b, c] = keysApart(3, 3);

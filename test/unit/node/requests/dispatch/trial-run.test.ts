@@ -4,6 +4,7 @@ import { type TestContext, test } from "node:test";
 import { loadLua } from "../../../../../sim/cluster/node-scripts.js";
 import { listOf } from "../../../../../src/core/lists.js";
 import { CommandStarter } from "../../../../../src/node/requests/dispatch/command-starter.js";
+import { IN_SHORT_RUNS } from "../../../../support/long-tests.js";
 import { replies } from "../../connections.js";
 import { pass, startedCluster } from "../../scenario.js";
 
@@ -48,7 +49,9 @@ function sharingNames(t: TestContext): () => string[] {
   return () => shared.calls.map(({ arguments: [{ spec }] }) => spec.name);
 }
 
-test("short ranges of large collections, edits of documents and queries share a commit, and answer as they do alone", async (t) => {
+test("short ranges of large collections, edits of documents and queries share a commit, and answer as they do alone", {
+  skip: IN_SHORT_RUNS,
+}, async (t) => {
   const sendAlone = await filled();
   const expected: unknown[] = [];
   for (const words of SHORT) expected.push(...(await sendAlone([words])));

@@ -10,6 +10,7 @@ import type { PlacedCommand } from "../../../../../src/node/requests/dispatch/pl
 import { WINDOW_SIZES, WriteWindow } from "../../../../../src/node/requests/dispatch/write-window.js";
 import { Requests } from "../../../../../src/node/requests/requests.js";
 import { HandClock } from "../../../../support/hand-clock.js";
+import { IN_SHORT_RUNS } from "../../../../support/long-tests.js";
 import { ask, keysApart, partitionOfKey, pass, pipeline, startedCluster, until } from "../../scenario.js";
 
 const KIB = 1024;
@@ -39,7 +40,9 @@ const LOADS = {
 };
 
 for (const [name, connections] of Object.entries(LOADS)) {
-  test(`no write fails where ${name} brings more than the lines carry in a request's time`, async () => {
+  test(`no write fails where ${name} brings more than the lines carry in a request's time`, {
+    skip: IN_SHORT_RUNS,
+  }, async () => {
     const cluster = await clusterWithLines(6 * KIB);
     const replies = connections.map((commands) => pipeline(cluster, 0, commands));
     const beganMs = cluster.world.nowMs;
@@ -50,7 +53,7 @@ for (const [name, connections] of Object.entries(LOADS)) {
   });
 }
 
-test("nor where each of many connections has little", async () => {
+test("nor where each of many connections has little", { skip: IN_SHORT_RUNS }, async () => {
   const cluster = await clusterWithLines(6 * KIB);
   const replies = listOf(300, (i) => pipeline(cluster, 0, [["SET", `key${i}`, VALUE.slice(0, 100 * KIB)]]));
   assert.equal(await ask(cluster, cluster.nodes[0], ["SET", "session", "v".repeat(4 * KIB)]), "OK");

@@ -21,6 +21,7 @@ import { LocalReads, type LocalReadsHost } from "../../../../../src/node/request
 import { ReplyBudget } from "../../../../../src/node/requests/reads/reply-budget.js";
 import { partitionTable } from "../../../../../src/sharding/partitions.js";
 import { encodedWrites } from "../../../../support/encoded-writes.js";
+import { IN_SHORT_RUNS } from "../../../../support/long-tests.js";
 import { Seeded } from "../../../../support/seeded.js";
 import { newMachine } from "../../partition/partition-fixture.js";
 import { keysApart, partitionOfKey } from "../../scenario.js";
@@ -253,7 +254,9 @@ for (const [what, sizeBytes, seeds] of [
   ["what is answered here", 0, 400],
   ["what takes several turns to read", 600_000, 200],
 ] as const) {
-  test(`${what} stood together at a moment of the request, however far behind each replica is`, async () => {
+  test(`${what} stood together at a moment of the request, however far behind each replica is`, {
+    skip: IN_SHORT_RUNS,
+  }, async () => {
     let slow = 0;
     for (let seed = 1; seed <= seeds; seed += 1) {
       if ((await readAmongWrites(seed, sizeBytes)) === "slow path") slow += 1;

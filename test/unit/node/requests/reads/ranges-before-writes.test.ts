@@ -6,6 +6,7 @@ import type { SimCluster } from "../../../../../sim/cluster/cluster.js";
 import { Walk } from "../../../../../src/collections/tree.js";
 import { listOf } from "../../../../../src/core/lists.js";
 import { SteppedReads } from "../../../../../src/node/requests/reads/stepped-reads.js";
+import { IN_SHORT_RUNS } from "../../../../support/long-tests.js";
 import { ask, mostInOneTurn, pass, startedCluster, until } from "../../scenario.js";
 
 const ITEMS_A_MS = 1_000;
@@ -56,7 +57,9 @@ for (const [rounds, length] of [
   });
 }
 
-test("no more of them are in steps than may be in memory together: the others are read at once", async (t) => {
+test("no more of them are in steps than may be in memory together: the others are read at once", {
+  skip: IN_SHORT_RUNS,
+}, async (t) => {
   const cluster = await startedCluster({ partitions: 1 });
   await pass(cluster, 5_000);
   const large = "x".repeat(1_000_000);

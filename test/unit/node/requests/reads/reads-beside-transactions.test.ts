@@ -5,6 +5,7 @@ import { newContext } from "../../../../../sim/cluster/client.js";
 import type { SimCluster, SimNode } from "../../../../../sim/cluster/cluster.js";
 import { NOTHING_WATCHED, transactionWords } from "../../../../../sim/workloads/transfers.js";
 import { TransactionCommits } from "../../../../../src/node/requests/transactions/transaction-commits.js";
+import { IN_SHORT_RUNS } from "../../../../support/long-tests.js";
 import { ask, keysApart, neverByChance, outcomeOf, pass, startedCluster } from "../../scenario.js";
 
 const PARTITIONS = 2;
@@ -39,7 +40,9 @@ async function mostOvertaking(
   return most;
 }
 
-test("a read of a key that transactions write one after the other is carried out between two of them", async (t) => {
+test("a read of a key that transactions write one after the other is carried out between two of them", {
+  skip: IN_SHORT_RUNS,
+}, async (t) => {
   neverByChance(t);
   // Whether a read that asks again would be overtaken goes by the timing.
   for (let seed = 1; seed <= 8; seed += 1) {

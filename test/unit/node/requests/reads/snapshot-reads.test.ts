@@ -24,6 +24,7 @@ import { ownerOf, ReplyBudget } from "../../../../../src/node/requests/reads/rep
 import { type SnapshotHost, SnapshotReads } from "../../../../../src/node/requests/reads/snapshot-reads.js";
 import { partitionTable } from "../../../../../src/sharding/partitions.js";
 import { HandClock } from "../../../../support/hand-clock.js";
+import { IN_SHORT_RUNS } from "../../../../support/long-tests.js";
 import { Seeded } from "../../../../support/seeded.js";
 import { newStore, VALUE_BYTES_MAX } from "../../partition/partition-fixture.js";
 import { keysApart, partitionOfKey } from "../../scenario.js";
@@ -200,7 +201,9 @@ const [a, b, c] = keysApart(PARTITIONS, PARTITIONS);
 /** In the partition of `a`. */
 const beside = `{${a}}.beside`;
 
-test("what is read stood together at a moment of the request, whatever is written and however late answers are", async () => {
+test("what is read stood together at a moment of the request, whatever is written and however late answers are", {
+  skip: IN_SHORT_RUNS,
+}, async () => {
   const reached = { oneRound: 0, confirmed: 0, severalRounds: 0, locked: 0, withoutReplica: 0 };
   for (let seed = 1; seed <= 400; seed += 1) {
     const random = new Seeded(seed);

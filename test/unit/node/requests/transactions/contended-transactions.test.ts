@@ -10,13 +10,16 @@ import { TURN_WEIGHT_MAX } from "../../../../../src/commands/weight.js";
 import { listOf } from "../../../../../src/core/lists.js";
 import { TransactionCommits } from "../../../../../src/node/requests/transactions/transaction-commits.js";
 import { TransactionRound } from "../../../../../src/node/requests/transactions/transaction-round.js";
+import { IN_SHORT_RUNS } from "../../../../support/long-tests.js";
 import { replies } from "../../connections.js";
 import { ask, keysApart, outcomeOf, pass, startedCluster, until } from "../../scenario.js";
 
 const WRITERS = 60;
 const TRANSACTIONS = 10;
 
-test("a transaction comes to its end though others change its keys all the time", async () => {
+test("a transaction comes to its end though others change its keys all the time", {
+  skip: IN_SHORT_RUNS,
+}, async () => {
   const cluster = await startedCluster({ seed: 7, distanceMs: 40 });
   const [a, b] = keysApart(3, 2);
   let written = 0;

@@ -7,6 +7,7 @@ import { pause } from "../../../../../src/core/pause.js";
 import { TXN_PREPARE } from "../../../../../src/node/partition/node-commands.js";
 import { Requests } from "../../../../../src/node/requests/requests.js";
 import { TransactionCommits } from "../../../../../src/node/requests/transactions/transaction-commits.js";
+import { IN_SHORT_RUNS } from "../../../../support/long-tests.js";
 import { ask, keysApart, mostInOneTurn, startedCluster, until } from "../../scenario.js";
 
 const PARTITIONS = 4;
@@ -22,7 +23,7 @@ function begin(cluster: SimCluster, name = "MSET"): { reply?: unknown } {
   return outcome;
 }
 
-test("its large parts leave in turns of their own", async (t) => {
+test("its large parts leave in turns of their own", { skip: IN_SHORT_RUNS }, async (t) => {
   const cluster = await startedCluster({ partitions: PARTITIONS });
   const writes = t.mock.method(Requests.prototype, "writeOwn").mock;
   const prepares = {

@@ -17,6 +17,7 @@ import {
   TransactionCommits,
 } from "../../../../../src/node/requests/transactions/transaction-commits.js";
 import { TransactionStage } from "../../../../../src/node/requests/transactions/transaction-stage.js";
+import { IN_SHORT_RUNS } from "../../../../support/long-tests.js";
 import { ask, keysApart, mostInOneTurn, pass, startedCluster, until } from "../../scenario.js";
 
 type Words = readonly string[];
@@ -160,7 +161,7 @@ test("it is given up after 20 s, and after 4 s under locks", async (t) => {
   assert.deepEqual(openTransactions(cluster), []);
 });
 
-test("it has 262,144 keys of one partition at most", async () => {
+test("it has 262,144 keys of one partition at most", { skip: IN_SHORT_RUNS }, async () => {
   const cluster = await startedCluster({ nodes: 1, replicas: 1 });
   const reads = times(2_049, (i) => ["EXISTS", ...times(128, (j) => `{${A}}${i} ${j}`)]);
   assert.match(

@@ -8,6 +8,7 @@ import type { SimCluster, SimNode } from "../../../../../sim/cluster/cluster.js"
 import { MinikeyError } from "../../../../../src/core/errors.js";
 import { groupOf, keyspaceId, partitionId } from "../../../../../src/core/ids.js";
 import { encodedWrites } from "../../../../support/encoded-writes.js";
+import { IN_SHORT_RUNS } from "../../../../support/long-tests.js";
 import { machineOn, newStore } from "../../partition/partition-fixture.js";
 import { ask, keysApart, partitionOfKey, pass, startedCluster, until } from "../../scenario.js";
 
@@ -51,7 +52,9 @@ async function fill(sim: SimNode, a: string, b: string): Promise<void> {
   sim.durable.stores.disk.set(groupA, { applied: machine.capture(), tables: stored.tables });
 }
 
-test("whenever a coordinator dies, its transaction is done everywhere or nowhere, and then forgotten", async () => {
+test("whenever a coordinator dies, its transaction is done everywhere or nowhere, and then forgotten", {
+  skip: IN_SHORT_RUNS,
+}, async () => {
   const seen = new Set<string>();
   for (let step = 0; step < 24; step += 1) {
     const cluster = await startedCluster({ seed: 1 + step });
@@ -143,7 +146,9 @@ test("after all nodes have died at once, nobody waits for what was under way the
   }
 });
 
-test("a commit that one partition has not heard of is remembered through crashes until it has", async () => {
+test("a commit that one partition has not heard of is remembered through crashes until it has", {
+  skip: IN_SHORT_RUNS,
+}, async () => {
   let remembered = 0;
   for (let step = 0; step < 12; step += 1) {
     const { cluster, nodes, a, b } = await startedApart(1 + step, 2_500);
@@ -228,7 +233,9 @@ test("a read of one moment over a partition that answers late, and then not, is 
   assert(tookMs > 2_600 && tookMs <= 3_000, `after ${tookMs} ms`);
 });
 
-test("where too many transactions wait to be confirmed, new ones are refused until some are", async () => {
+test("where too many transactions wait to be confirmed, new ones are refused until some are", {
+  skip: IN_SHORT_RUNS,
+}, async () => {
   const { cluster, nodes, a, b } = await startedApart(1, 2_500);
   const [coordinator, second] = nodes;
   let isStopped = false;

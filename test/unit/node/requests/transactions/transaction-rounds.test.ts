@@ -14,6 +14,7 @@ import { Requests } from "../../../../../src/node/requests/requests.js";
 import { Shipper } from "../../../../../src/node/requests/shipping/shipper.js";
 import { TransactionRound } from "../../../../../src/node/requests/transactions/transaction-round.js";
 import { TransactionSource } from "../../../../../src/node/requests/transactions/transaction-source.js";
+import { IN_SHORT_RUNS } from "../../../../support/long-tests.js";
 import { ask, keysApart, outcomeOf, partitionOfKey, pass, startedCluster, until } from "../../scenario.js";
 
 const PARTITIONS = 3;
@@ -166,7 +167,9 @@ test("a node without a replica changes a large collection by a few pages, and re
   assert.deepEqual(await ask(cluster, holder, ["LRANGE", C, "0", "-1"]), items.slice(1));
 });
 
-test("nodes that all want the same keys take turns, and hardly try in vain", async (t) => {
+test("nodes that all want the same keys take turns, and hardly try in vain", {
+  skip: IN_SHORT_RUNS,
+}, async (t) => {
   t.mock.method(Shipper.prototype, "ship", () => undefined);
   const cluster = await startedCluster({ partitions: 12, distanceMs: 5 });
   const keys = keysApart(12, 12);

@@ -9,6 +9,7 @@ import { allocBytes } from "../../../../../src/core/bytes.js";
 import { MinikeyError } from "../../../../../src/core/errors.js";
 import { keyspaceDropped } from "../../../../../src/node/protocol/refusal.js";
 import { WritePlaces } from "../../../../../src/node/requests/writes/write-places.js";
+import { IN_SHORT_RUNS } from "../../../../support/long-tests.js";
 import { codesOf, ScriptedHost, type Sent, TIMEOUT_MS } from "./writer-fixture.js";
 
 test("what is submitted in one turn is one batch, and the next turn's is the next number", () => {
@@ -293,7 +294,9 @@ test("what a close refused is not sent by a flush that was due", () => {
   assert.deepEqual(codes, ["OUTCOME_UNKNOWN", "STOPPING"]);
 });
 
-test("what waits behind a lock until its deadline does not count as waiting any more", () => {
+test("what waits behind a lock until its deadline does not count as waiting any more", {
+  skip: IN_SHORT_RUNS,
+}, () => {
   const host = new ScriptedHost();
   const big = "k".repeat(1_000);
   // 64 MiB may wait; many times that passes through here.

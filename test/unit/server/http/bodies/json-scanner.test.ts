@@ -4,6 +4,7 @@ import * as fc from "fast-check";
 import { utf8ToBytes } from "../../../../../src/core/bytes.js";
 import { MinikeyError } from "../../../../../src/core/errors.js";
 import { JsonScanner } from "../../../../../src/server/http/bodies/json-scanner.js";
+import { IN_SHORT_RUNS } from "../../../../support/long-tests.js";
 
 interface Scanned {
   readonly compact: string;
@@ -115,7 +116,7 @@ describe("the JSON scanner", () => {
     assert.ok(refused > 500, "the edits break text often enough to mean something");
   });
 
-  it("accepts exactly what JSON.parse accepts among the shortest texts", () => {
+  it("accepts exactly what JSON.parse accepts among the shortest texts", { skip: IN_SHORT_RUNS }, () => {
     const alphabet = ['"', "\\", "0", "1", "-", ".", "e", "{", "}", "[", "]", ":", ",", " ", "u"];
     const walk = (text: string, depth: number): void => {
       assert.equal(scan(text) !== undefined, parses(text), JSON.stringify(text));
