@@ -107,6 +107,12 @@ const LOADS: readonly Load[] = [
     }),
   ),
   {
+    name: "# `DEL`s of 1 MiB in one `MULTI`",
+    count: 50,
+    prepare: setMegabytes,
+    run: (client, count) => client.multi(listOf(count, (i) => ["del", `${i}`])).exec(),
+  },
+  {
     name: "# `GET`s of 10 KB in one `MULTI`",
     count: 5_000,
     prepare: (client, count) => sendAll(count, (i) => client.set(`${i}`, JOB)),

@@ -17,7 +17,7 @@ const ITEM_BYTES = 64;
 /** So much is sent in one turn. The lists and values behind it are packed, and sent in parts. */
 const UNPACKED_BYTES_MAX = SHORT_ITEMS_MAX * ITEM_BYTES;
 /** So much is read and copied in some 3 ms. */
-const TURN_BYTES_MAX = 4 * 1024 * 1024;
+export const TURN_BYTES_MAX = 4 * 1024 * 1024;
 
 /** What it counts towards the limit. */
 export const sizeOfReply = (reply: Reply): number =>

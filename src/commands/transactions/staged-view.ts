@@ -70,6 +70,7 @@ export class StagedView implements KeyValueView {
   readonly #entries = new Map<Key, Entry | undefined>();
   /** By key, the last record of a collection that was put, and which of the steps puts it. */
   #records: Map<Key, { readonly entry: Entry; readonly step: number }> | undefined;
+  #readBytes = 0;
   #writtenBytes = 0;
 
   constructor(terms: StagingTerms, base: StagingBase) {
@@ -128,6 +129,11 @@ export class StagedView implements KeyValueView {
     return this.#entries.has(key);
   }
 
+  /** Of the entries that came from below, without their pages. */
+  get readBytes(): number {
+    return this.#readBytes;
+  }
+
   /** About what is held back. */
   get writtenBytes(): number {
     return this.#writtenBytes;
@@ -155,6 +161,7 @@ export class StagedView implements KeyValueView {
     const known = this.#entries.get(key);
     if (known !== undefined || this.#entries.has(key)) return known;
     const entry = this.#base.get(key);
+    if (entry !== undefined) this.#readBytes += entry.end - entry.start;
     this.#entries.set(key, entry);
     return entry;
   }

@@ -36,7 +36,13 @@ import {
   type WeighedView,
 } from "../types.js";
 import { type BundledCommand, mayBeRefusedInSlices, planLookups, TURN_WORK, workOf } from "./bundle.js";
-import { ExecReplies, mayBeRefusedAtOnce, sizeOfReply, tooLongReplies } from "./exec-replies.js";
+import {
+  ExecReplies,
+  mayBeRefusedAtOnce,
+  sizeOfReply,
+  TURN_BYTES_MAX,
+  tooLongReplies,
+} from "./exec-replies.js";
 import { isLongRead, readLong } from "./long-reads.js";
 import { weightOfSlice } from "./slice-weight.js";
 import { StagedView } from "./staged-view.js";
@@ -150,11 +156,19 @@ function runEach(
 ): Reply[] | MinikeyError {
   const replies = new ExecReplies(earlierBytes);
   for (const { spec, args } of commands) {
-    if (mayBeginAgain && replies.haveFilledTurn) throw new TooLongForTurn();
+    const leftCount = commands.length - replies.list.length;
+    if (mayBeginAgain && (replies.haveFilledTurn || hasReadMuch(view, leftCount))) throw new TooLongForTurn();
     if (!replies.tryAdd(spec, runInTransaction(spec, view, args))) return tooLongReplies();
   }
   return replies.list;
 }
+
+/** To begin again for so few would save less than it costs: an edit of one large value and its `EXPIRE` are common. */
+const FEW_COMMANDS = 3;
+
+/** A draft copies each value that is read, also for a `DEL`. */
+const hasReadMuch = (view: KeyValueView, leftCount: number): boolean =>
+  leftCount > FEW_COMMANDS && view instanceof StagedView && view.readBytes > TURN_BYTES_MAX;
 
 /** The events are held back with the writes: `expired` of a key that these overwrite comes first. */
 function runInPartition(view: KeyValueView, args: Args, lookup: OpcodeLookup): Reply {

@@ -43,3 +43,12 @@ test("one that answers megabytes begins again, unless it lists keys or names tha
   assert.equal((runWithKeys(1, get, ["DBSIZE"]) as unknown[])[0], 0);
   assert.equal((runWithKeys(262_145, get) as unknown[])[0], 0);
 });
+
+test("so does one that reads megabytes and answers little, unless it is nearly through", () => {
+  const [strlen, other] = [
+    ["STRLEN", "large"],
+    ["EXISTS", "other"],
+  ];
+  assert.throws(() => runWithKeys(1, strlen, other, other, other), TooLongForTurn);
+  assert.equal((runWithKeys(1, strlen, other, other) as unknown[])[1], LARGE.length);
+});
