@@ -58,6 +58,7 @@ export const ANY_VERSION = -1;
 
 export class Draft implements StagingBase {
   readonly collections: Collections;
+  copiedBytes = 0;
   readonly #source: DraftSource;
   /** What the source has said. */
   readonly #read = new Map<Key, Entry | undefined>();
@@ -125,6 +126,7 @@ export class Draft implements StagingBase {
     if (this.#read.has(key)) return this.#read.get(key);
     const entry = this.#source.entry(key);
     this.#read.set(key, entry);
+    this.copiedBytes += sizeOf(entry);
     return entry;
   }
 

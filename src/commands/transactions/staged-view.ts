@@ -18,7 +18,11 @@ import type { Reply } from "../reply.js";
 import type { Args, Collections, CommandSpec, Entry, KeyValueView } from "../types.js";
 
 /** What a staged view reads from, and writes to in the end. */
-export type StagingBase = Pick<KeyValueView, "get" | "set" | "setExpiry" | "delete" | "collections">;
+export interface StagingBase
+  extends Pick<KeyValueView, "get" | "set" | "setExpiry" | "delete" | "collections"> {
+  /** Of the values that it has taken copies of so far; absent where it takes none. */
+  readonly copiedBytes?: number;
+}
 
 export interface StagingTerms
   extends Pick<KeyValueView, "nowMs" | "valueBytesMax" | "scripts" | "scriptsMs"> {
@@ -70,7 +74,6 @@ export class StagedView implements KeyValueView {
   readonly #entries = new Map<Key, Entry | undefined>();
   /** By key, the last record of a collection that was put, and which of the steps puts it. */
   #records: Map<Key, { readonly entry: Entry; readonly step: number }> | undefined;
-  #readBytes = 0;
   #writtenBytes = 0;
 
   constructor(terms: StagingTerms, base: StagingBase) {
@@ -129,9 +132,9 @@ export class StagedView implements KeyValueView {
     return this.#entries.has(key);
   }
 
-  /** Of the entries that came from below, without their pages. */
-  get readBytes(): number {
-    return this.#readBytes;
+  /** As what is below has it: also of earlier views. */
+  get copiedBytes(): number {
+    return this.#base.copiedBytes ?? 0;
   }
 
   /** About what is held back. */
@@ -161,7 +164,6 @@ export class StagedView implements KeyValueView {
     const known = this.#entries.get(key);
     if (known !== undefined || this.#entries.has(key)) return known;
     const entry = this.#base.get(key);
-    if (entry !== undefined) this.#readBytes += entry.end - entry.start;
     this.#entries.set(key, entry);
     return entry;
   }

@@ -155,9 +155,11 @@ function runEach(
   mayBeginAgain: boolean,
 ): Reply[] | MinikeyError {
   const replies = new ExecReplies(earlierBytes);
+  const copiedBefore = copiedBytesOf(view);
   for (const { spec, args } of commands) {
-    const leftCount = commands.length - replies.list.length;
-    if (mayBeginAgain && (replies.haveFilledTurn || hasReadMuch(view, leftCount))) throw new TooLongForTurn();
+    const areManyLeft = commands.length - replies.list.length > FEW_COMMANDS;
+    const hasCopiedMuch = areManyLeft && copiedBytesOf(view) - copiedBefore > TURN_BYTES_MAX;
+    if (mayBeginAgain && (replies.haveFilledTurn || hasCopiedMuch)) throw new TooLongForTurn();
     if (!replies.tryAdd(spec, runInTransaction(spec, view, args))) return tooLongReplies();
   }
   return replies.list;
@@ -166,9 +168,8 @@ function runEach(
 /** To begin again for so few would save less than it costs: an edit of one large value and its `EXPIRE` are common. */
 const FEW_COMMANDS = 3;
 
-/** A draft copies each value that is read, also for a `DEL`. */
-const hasReadMuch = (view: KeyValueView, leftCount: number): boolean =>
-  leftCount > FEW_COMMANDS && view instanceof StagedView && view.readBytes > TURN_BYTES_MAX;
+/** A draft copies each value when it is first read, also for a `DEL`. */
+const copiedBytesOf = (view: KeyValueView): number => (view instanceof StagedView ? view.copiedBytes : 0);
 
 /** The events are held back with the writes: `expired` of a key that these overwrite comes first. */
 function runInPartition(view: KeyValueView, args: Args, lookup: OpcodeLookup): Reply {

@@ -26,6 +26,10 @@ export class MessageWindow {
     this.#frames = 0;
   }
 
+  ignoreFrames(): void {
+    this.#frames = undefined;
+  }
+
   hasRoom(sizeBytes: number): boolean {
     if (this.#bytes === 0) return true;
     return this.#bytes + sizeBytes <= WINDOW_BYTES && (this.#frames ?? 0) < WINDOW_FRAMES;

@@ -160,6 +160,12 @@ export class PeerLink {
     this.flush();
   }
 
+  /** This node stops: a long turn of the other is better than messages that are lost with the queue. */
+  hurry(): void {
+    this.#window.ignoreFrames();
+    this.flush();
+  }
+
   /** A frame of a message has come from the other, and is dealt with. */
   take(sizeBytes: number): void {
     const taken = this.#taken.add(sizeBytes);

@@ -127,6 +127,7 @@ export class PubSub implements PubSubControl {
   /** For a node that stops: what has yet to leave does so at once. */
   sendBacklog(): void {
     this.#backlog.sendAll();
+    for (const link of this.#links.values()) link.hurry();
   }
 
   /** Whether another node has yet to take messages that have left the backlog. */

@@ -13,7 +13,6 @@ import { BlockPool } from "../../../src/storage/overlay/block-pool.js";
 import { DELETED, Records } from "../../../src/storage/overlay/records.js";
 import { layOut, storedValue } from "../../support/engine-model.js";
 import { auditPages } from "../../support/lmdb-pages.js";
-import { IN_SHORT_RUNS } from "../../support/long-tests.js";
 import { makeTempDir } from "../../support/temp-dir.js";
 
 /** A real store, on a clock that only rests and the model of a disk move. */
@@ -85,9 +84,7 @@ for (const [what, text] of [
   ["large values", "l".repeat(5_000)],
   ["deletes", undefined],
 ]) {
-  test(`a job of ${what} that ends after any of its commits is undone at the next start, with its free pages`, {
-    skip: IN_SHORT_RUNS,
-  }, async (t) => {
+  test(`a job of ${what} that ends after any of its commits is undone at the next start, with its free pages`, async (t) => {
     let opened = await open(t);
     for (let writes = 0; writes < 3_000; writes += 300) {
       const old = String(writes).repeat(100);

@@ -8,7 +8,6 @@ import { makePrivateKey, openNodeKey } from "../../../src/platform/peer-security
 import { UNGREETED_MAX } from "../../../src/platform/tcp-transport.js";
 import { IncomingConnection } from "../../../src/platform/tcp-transport-incoming.js";
 import { greetingOf } from "../../contract/transport.js";
-import { IN_SHORT_RUNS } from "../../support/long-tests.js";
 import { patternBytes } from "../../support/pattern.js";
 import { listenRaw, RawPeer } from "../../support/raw-peer.js";
 import { makeSecurity, type TcpNode, TcpWorld, until } from "../../support/tcp-harness.js";
@@ -171,7 +170,7 @@ for (const [where, isLocal] of [
       assert.ok(areUp(a, b));
     });
 
-    it("let peers in while a thousand connections stop half-way", { skip: IN_SHORT_RUNS }, async (t) => {
+    it("let peers in while a thousand connections stop half-way", async (t) => {
       const world = new TcpWorld(t);
       const a = await world.start("a", { security: withSecrets(SECRET) });
       const b = await world.start("b", { security: withSecrets(SECRET) });

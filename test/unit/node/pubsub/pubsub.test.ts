@@ -233,6 +233,17 @@ test("short messages are under way by the thousands at most, and all arrive in t
   );
 });
 
+test("a node that stops sends more of them without a word from the other", async () => {
+  const peers = new Peers(2);
+  const [first, second] = peers.nodes;
+  const { got } = await listen(peers, second, "channel", "c");
+  peers.deaf.add("n2>n1");
+  for (let i = 0; i < 2 * WINDOW_FRAMES; i += 1) publish(first, "c", "x");
+  first.pubsub.sendBacklog();
+  await peers.pass(1_000);
+  assert.equal(got.length, 2 * WINDOW_FRAMES);
+});
+
 test("short messages that came before the other node listened take up no room", async () => {
   const peers = new Peers(2);
   const [first, second] = peers.nodes;

@@ -8,7 +8,6 @@ import type { MinikeyError } from "../../../../src/core/errors.js";
 import { Connections } from "../../../../src/server/http/connections.js";
 import { UnreadableRequests } from "../../../../src/server/http/unreadable-requests.js";
 import { anyCharacter } from "../../../support/any-character.js";
-import { IN_SHORT_RUNS } from "../../../support/long-tests.js";
 import { type Answer, type Harness, startHarness, until } from "./harness.js";
 
 interface Wire {
@@ -249,7 +248,7 @@ describe("bodies in pieces", () => {
     await until(async () => (await sendOctets()).status < 300);
   });
 
-  it("of values that nobody reads count too", { skip: IN_SHORT_RUNS }, async (t) => {
+  it("of values that nobody reads count too", async (t) => {
     const valueBytesMax = 19_000_000;
     const harness = await startHarness(t, { limits: { valueBytesMax, heldBytesMax: 30_000_000 } });
     const octets = { "content-type": "application/octet-stream" };

@@ -1,9 +1,11 @@
-/** When a `MULTI` with a script gives up its run at once. */
+/** When a `MULTI` gives up its run at once. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { transactionWords } from "../../../../../sim/workloads/transfers.js";
+import { runCommand } from "../../../../../src/commands/run.js";
 import { TooLongForTurn } from "../../../../../src/commands/script-runner.js";
 import { specOf } from "../../../../../src/commands/table.js";
+import { Draft } from "../../../../../src/commands/transactions/draft.js";
 import { StagedView } from "../../../../../src/commands/transactions/staged-view.js";
 import { makeArgs } from "../../../../../src/commands/types.js";
 import { latin1ToBytes } from "../../../../../src/core/bytes.js";
@@ -44,11 +46,27 @@ test("one that answers megabytes begins again, unless it lists keys or names tha
   assert.equal((runWithKeys(262_145, get) as unknown[])[0], 0);
 });
 
-test("so does one that reads megabytes and answers little, unless it is nearly through", () => {
-  const [strlen, other] = [
-    ["STRLEN", "large"],
-    ["EXISTS", "other"],
-  ];
-  assert.throws(() => runWithKeys(1, strlen, other, other, other), TooLongForTurn);
-  assert.equal((runWithKeys(1, strlen, other, other) as unknown[])[1], LARGE.length);
+/** `copied`: the keys that its round has read before. */
+function runOnDraft(commands: string[][], watched: string[] = [], copied: string[] = []): unknown {
+  const base = new MemoryView();
+  const version = base.set("large", "string", LARGE, 0, LARGE.length, 0);
+  const draft = new Draft({ entry: (key) => base.get(key), page: () => assert.fail() });
+  for (const key of copied) draft.get(key);
+  const { nowMs, valueBytesMax } = base;
+  const view = new StagedView({ nowMs, valueBytesMax, mayBeginAgain: true }, draft);
+  const args = makeArgs(transactionWords(commands, new Map(watched.map((key) => [key, { version }]))));
+  return runCommand(specOf(args) ?? assert.fail(), view, args);
+}
+
+const strlens = (count: number) => listOf(count, () => ["STRLEN", "large"]);
+const lengths = (count: number) => listOf(count, () => LARGE.length);
+
+test("one that copies megabytes and answers little begins again, unless it is nearly through", () => {
+  assert.throws(() => runOnDraft(strlens(5)), TooLongForTurn);
+  assert.deepEqual(runOnDraft(strlens(4)), lengths(4));
+});
+
+test("values do not count that were copied before its first command", () => {
+  assert.deepEqual(runOnDraft(strlens(9), [], ["large"]), lengths(9));
+  assert.deepEqual(runOnDraft(strlens(9), ["large"]), lengths(9));
 });

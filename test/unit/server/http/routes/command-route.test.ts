@@ -10,7 +10,6 @@ import { systemClock } from "../../../../../src/platform/clock.js";
 import { silentLogger } from "../../../../../src/platform/logger.js";
 import { accessTo } from "../../../../../src/server/access-to.js";
 import { HeldBytes } from "../../../../../src/server/http/bodies/body.js";
-import { IN_SHORT_RUNS } from "../../../../support/long-tests.js";
 import { MemoryDatabase } from "../../../../support/memory-database.js";
 import { startHarness, until } from "../harness.js";
 
@@ -213,9 +212,7 @@ describe("POST /command", () => {
     });
   });
 
-  it("makes a long reply in slices, no faster than its client takes them", {
-    skip: IN_SHORT_RUNS,
-  }, async (t) => {
+  it("makes a long reply in slices, no faster than its client takes them", async (t) => {
     const { send, server, database } = await startHarness(t);
     const [length, item] = [64_000, "x".repeat(1_000)];
     const seen = { items: 0, ofTurn: 0, ofTurnMax: 0 };
@@ -284,7 +281,7 @@ describe("POST /command", () => {
     assert.ok(heldAtEndBytes >= bytes.length, `${heldAtEndBytes} bytes for a body of ${bytes.length}`);
   });
 
-  it("tells all that a script or a pop has answered, however long", { skip: IN_SHORT_RUNS }, async (t) => {
+  it("tells all that a script or a pop has answered, however long", async (t) => {
     const { send } = await startHarness(t);
     const fill = "for i = 1, 20000 do redis.call('RPUSH', 'list', i .. ('é'):rep(100)) end";
     await send("POST", "/command", { body: { command: ["EVAL", fill, 0] } });
