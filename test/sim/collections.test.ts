@@ -6,6 +6,7 @@ import type { SimulationOptions } from "../../sim/run/plan.js";
 import { SCENARIOS } from "../../sim/run/scenarios.js";
 import { simulate } from "../../sim/run/simulation.js";
 import { ShipmentCalls } from "../../src/node/requests/shipping/shipment-calls.js";
+import { IN_SHORT_RUNS } from "../support/long-tests.js";
 import { assertKept } from "./kept.js";
 
 const optionsOf = (scenario: string, seed: number): SimulationOptions => ({
@@ -34,14 +35,16 @@ for (const [scenario, seed] of LIVES) {
   });
 }
 
-test("a life with scripts runs the same way twice, though all lives share one Lua", async () => {
+test("a life with scripts runs the same way twice, though all lives share one Lua", {
+  skip: IN_SHORT_RUNS,
+}, async () => {
   const options = optionsOf("scripts", 2);
   const report = await simulate(options);
   assertKept(report, replayCommand(options));
   assert.equal((await simulate(options)).digest, report.digest, replayCommand(options));
 });
 
-test("so does one whose nodes ship their scripts", async (t) => {
+test("so does one whose nodes ship their scripts", { skip: IN_SHORT_RUNS }, async (t) => {
   const asked = t.mock.method(ShipmentCalls.prototype, "ask").mock;
   const options = { ...optionsOf("shipments", 7), pauseMs: 5, durationMs: 2_000, faults: ["reset"] };
   const report = await simulate(options);

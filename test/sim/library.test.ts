@@ -6,6 +6,7 @@ import { SCENARIOS } from "../../sim/run/scenarios.js";
 import { simulate } from "../../sim/run/simulation.js";
 import { World } from "../../sim/world/world.js";
 import { type Bytes, concatBytes, latin1ToBytes } from "../../src/core/bytes.js";
+import { IN_SHORT_RUNS } from "../support/long-tests.js";
 
 const LIMIT_MS = 60_000;
 const SEEDS = Array.from({ length: 20 }, (_, i) => i + 1);
@@ -105,7 +106,9 @@ test("a writer that is gone has sent what had left, and then the end", async () 
   assert.equal(textOf(read), "abcd");
 });
 
-test("in lives through the library writes are sent again, on other connections, under their numbers", async () => {
+test("in lives through the library writes are sent again, on other connections, under their numbers", {
+  skip: IN_SHORT_RUNS,
+}, async () => {
   /** By session and number: connections that carried it. */
   const carriers = new Map<string, Set<string>>();
   const lost = new Set<string>();

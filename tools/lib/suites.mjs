@@ -58,6 +58,9 @@ const LONG = [
   ...filesIn("unit", ["cli/export/export", "scripts/steps", "node/requests/reads/large-replies"]),
   ...filesIn("unit/commands/collections", ["repeats", "scan-items"]),
   ...filesIn("unit", ["cli/load/collection-parts", "node/cluster/splits/sent-collections"]),
+  ...filesIn("unit", ["cli/load/redis-files", "node/requests/long-replies/long-replies"]),
+  ...filesIn("unit/node", ["preloading/dry-run", "requests/dispatch/walked-values"]),
+  ...filesIn("integration", ["long-ranges", "memory-limit"]),
   // Many random cases.
   ...filesIn("unit", ["eventual/counter", "commands/transactions/draft", "node/eventual/links/links"]),
   // Long stories of simulated clusters.
@@ -69,7 +72,15 @@ const LONG = [
     "backup/cluster",
   ]),
   ...filesIn("unit/node/cluster", ["splits/partition-copy", "formation/rebuild"]),
-  ...filesIn("unit/node/requests/transactions", ["long-locks", "listings"]),
+  ...filesIn("unit/node/requests/transactions", ["long-locks", "listings", "slow-commits"]),
+  ...filesIn("unit/node", [
+    "catch-up",
+    "replication/log-trimming",
+    "replication/backlog",
+    "cluster/congestion",
+  ]),
+  ...filesIn("unit/node/requests", ["shipping/shipments", "shipping/withdrawal"]),
+  ...filesIn("unit/node/requests", ["starvation", "dispatch/between-scripts"]),
   // Installing and starting.
   ...filesIn("setup", ["git-install", "fresh-clone"]),
   ...filesIn("integration", ["deploy", "examples", "other-programs", "bad-start"]),
@@ -85,7 +96,13 @@ const LONG = [
     "disk-full",
     "rolling-restart",
     "hand-over",
+    "lost-disk",
+    "disk-failure",
+    "paused-node",
+    "kill-in-checkpoint",
+    "replay-reads",
   ]),
+  ...filesIn("apps", ["queue-survives"]),
   ...filesIn("integration", [
     "torture",
     "workload",
@@ -94,7 +111,8 @@ const LONG = [
     "placement",
     "move-streams",
   ]),
-  ...filesIn("compat", ["data", "interface", "rolling-upgrade", "first-secret"]),
+  ...filesIn("compat", ["data", "interface", "rolling-upgrade", "first-secret", "backups"]),
+  ...filesIn("integration", ["backup", "hanging-backup", "linked-directories"]),
   // Clients and commands.
   ...filesIn("integration", [
     "dashboard-actions",
@@ -102,6 +120,9 @@ const LONG = [
     "differential-cluster",
     "differential-events",
     "differential-types",
+    "differential-blocking",
+    "watch-keyspaces",
+    "watch-absent-keys",
   ]),
   ...filesIn("integration", [
     "command-line",
@@ -127,6 +148,8 @@ const SLOW = [
   ...filesIn("contract", ["storage-engine-lmdb"]),
   ...filesIn("sim", ["smoke"]),
   ...filesIn("integration", ["differential", "faults/kill-any-node"]),
+  ...filesIn("apps", ["apps"]),
+  ...filesIn("unit", ["client/start-node"]),
 ];
 
 /** They begin: else one of them would run alone at the end. */

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { startNode } from "../../support/library.js";
+import { IN_SHORT_RUNS } from "../../support/long-tests.js";
 import { makeTempDir } from "../../support/temp-dir.js";
 import { waitFor } from "../../support/wait.js";
 
@@ -15,7 +16,9 @@ for (const [where, options] of [
     return node.client();
   };
 
-  test(`a write comes behind the script before it, the first script or a later one, ${where}`, async (t) => {
+  test(`a write comes behind the script before it, the first script or a later one, ${where}`, {
+    skip: IN_SHORT_RUNS,
+  }, async (t) => {
     const db = await start(t);
     for (let i = 0; i < 2; i += 1) {
       await Promise.all([db.command("EVAL", "redis.call('SET', 'k', 'script')", 0), db.put("k", "later")]);
@@ -41,7 +44,7 @@ for (const [where, options] of [
     assert.equal(heard.join(""), "0123");
   });
 
-  test(`a keyspace is listed and dropped once it is made, ${where}`, async (t) => {
+  test(`a keyspace is listed and dropped once it is made, ${where}`, { skip: IN_SHORT_RUNS }, async (t) => {
     const db = await start(t);
     const making = db.createKeyspace("brief", { partitions: 1 });
     const [, listed] = await Promise.all([making, db.keyspaces(), db.dropKeyspace("brief")]);

@@ -8,6 +8,7 @@ import { hashOfName } from "../../../src/codec/json-name-table.js";
 import { JsonTextScanner } from "../../../src/codec/json-text.js";
 import { type Bytes, latin1ToBytes, utf8ToBytes } from "../../../src/core/bytes.js";
 import { anyCharacter } from "../../support/any-character.js";
+import { IN_SHORT_RUNS } from "../../support/long-tests.js";
 import { quickestMs } from "../../support/quickest.js";
 
 const objectOf = (names: readonly string[]): Bytes =>
@@ -19,7 +20,9 @@ function canonicalText(bytes: Bytes): string {
   return canonical.bytes.latin1Slice(canonical.start, canonical.end);
 }
 
-test("ten times the names, each twice, take ten times the time, not a hundred times", () => {
+test("ten times the names, each twice, take ten times the time, not a hundred times", {
+  skip: IN_SHORT_RUNS,
+}, () => {
   const timeOf = (count: number): number => {
     const names = Array.from({ length: count }, (_, i) => `name${i}`);
     const twice = objectOf([...names, ...names]);

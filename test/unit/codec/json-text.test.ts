@@ -4,6 +4,7 @@ import { test } from "node:test";
 import * as fc from "fast-check";
 import { compactJson, isJsonText, JSON_DEPTH_MAX, JsonTextScanner } from "../../../src/codec/json-text.js";
 import { asBytes, utf8ToBytes } from "../../../src/core/bytes.js";
+import { IN_SHORT_RUNS } from "../../support/long-tests.js";
 
 const scanner = new JsonTextScanner();
 
@@ -29,7 +30,9 @@ function isParsable(text: Buffer): boolean {
   }
 }
 
-test("what JSON.parse takes is accepted, and nothing else, for text of JSON's own characters", () => {
+test("what JSON.parse takes is accepted, and nothing else, for text of JSON's own characters", {
+  skip: IN_SHORT_RUNS,
+}, () => {
   const token = fc.constantFrom(
     ...'{}[],:"\\-+.eE0123456789 \t\n\r/bfnrtux'.split(""),
     ...[
@@ -58,7 +61,9 @@ test("what JSON.parse takes is accepted, and nothing else, for text of JSON's ow
   );
 });
 
-test("a byte changed, put in or left out anywhere decides as JSON.parse does over strict UTF-8", () => {
+test("a byte changed, put in or left out anywhere decides as JSON.parse does over strict UTF-8", {
+  skip: IN_SHORT_RUNS,
+}, () => {
   const byte = fc.oneof(fc.nat(255), fc.constantFrom(...Buffer.from('{}[],:"\\\\0e.-+ ut')));
   fc.assert(
     fc.property(fc.json(), fc.nat(), byte, fc.nat(2), (json, position, byte, change) => {

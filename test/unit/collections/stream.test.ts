@@ -19,6 +19,7 @@ import { type Group, idOf, STREAM_SHAPE } from "../../../src/collections/stream-
 import { Tree } from "../../../src/collections/tree.js";
 import { latin1ToBytes } from "../../../src/core/bytes.js";
 import { atOnce } from "../../../src/core/work.js";
+import { IN_SHORT_RUNS } from "../../support/long-tests.js";
 import { MemoryPages } from "../../support/memory-pages.js";
 
 const span = (text: string) => spanOf(latin1ToBytes(text));
@@ -86,7 +87,7 @@ test("ids sort as numbers do, up to the largest, and are read as Redis reads the
   assert.deepEqual([nextId(ID_MAX), previousId(ID_MIN)], [undefined, undefined]);
 });
 
-test("thousands of entries are found, deleted and trimmed as in a list", () => {
+test("thousands of entries are found, deleted and trimmed as in a list", { skip: IN_SHORT_RUNS }, () => {
   for (let seed = 1; seed <= 3; seed += 1) {
     const random = new SeededRandom(seed);
     const pages = new MemoryPages();

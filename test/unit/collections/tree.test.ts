@@ -300,7 +300,9 @@ test("a change that is given up leaves nothing", () => {
   assert.equal(kept.items().filter((item) => item.endsWith("old")).length, 1000);
 });
 
-test("keys of any length, alike for nearly all of it, are found, also when all are added at once", () => {
+test("keys of any length, alike for nearly all of it, are found, also when all are added at once", {
+  skip: IN_SHORT_RUNS,
+}, () => {
   for (const shape of [ORDERED, HASHED]) {
     for (const length of [600, 1000, 1500, 20_000]) {
       const random = new SeededRandom(length);

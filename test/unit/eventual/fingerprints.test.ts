@@ -25,6 +25,7 @@ import {
   writePlain,
 } from "../../../src/eventual/record.js";
 import type { EventualRecord } from "../../../src/eventual/types.js";
+import { IN_SHORT_RUNS } from "../../support/long-tests.js";
 import { records } from "./record-generators.js";
 
 const keys = fc.string({
@@ -169,7 +170,9 @@ test("records of other writes have other fingerprints", () => {
   );
 });
 
-test("of a million records of keys and writes that resemble each other, no two have the same 64 bits", () => {
+test("of a million records of keys and writes that resemble each other, no two have the same 64 bits", {
+  skip: IN_SHORT_RUNS,
+}, () => {
   const COUNT = 1_000_000;
   const STAMP = stampAt(Date.UTC(2031, 4, 1));
   const ORIGIN = replicaOf(1, 0);

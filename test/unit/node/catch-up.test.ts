@@ -7,7 +7,6 @@ import { PartitionTrees } from "../../../src/node/eventual/links/partition-trees
 import { MergePace } from "../../../src/node/eventual/replicas/merge-pace.js";
 import { EventualReplica } from "../../../src/node/eventual/replicas/replica.js";
 import { EventualState } from "../../../src/node/eventual/replicas/state.js";
-import { IN_SHORT_RUNS } from "../../support/long-tests.js";
 import { eventualCluster } from "./eventual/eventual-cluster.js";
 import { ask, mostInOneTurn, narrowLinesTo, pass, startedCluster, until } from "./scenario.js";
 
@@ -62,9 +61,7 @@ function slowLookups(t: TestContext, nodes: readonly SimNode[]) {
 }
 
 for (const way of ["hints", "trees"]) {
-  test(`eventual records are read and merged at most 1,500 a turn, by ${way}`, {
-    skip: IN_SHORT_RUNS,
-  }, async (t) => {
+  test(`eventual records are read and merged at most 1,500 a turn, by ${way}`, async (t) => {
     const { cluster, keyspace } = await eventualCluster(3, {}, 12);
     await writeWithoutLast(cluster, 12_000, "v", { keyspace });
     const [first, , last] = cluster.nodes;
@@ -94,9 +91,7 @@ test("hints leave a round at a time, and no trees are compared while they come",
   assert.equal(comparisons.callCount(), 0);
 });
 
-test("no more than 32,768 writes and a range a partition are handed off to one node at a time", {
-  skip: IN_SHORT_RUNS,
-}, async (t) => {
+test("no more than 32,768 writes and a range a partition are handed off to one node at a time", async (t) => {
   const { cluster, keyspace } = await eventualCluster(3, { storage: "model" });
   await writeWithoutLast(cluster, 36_000, "v", { keyspace });
   t.mock.method(MergePace.prototype, "admit", () => undefined);
@@ -107,9 +102,7 @@ test("no more than 32,768 writes and a range a partition are handed off to one n
   assert(writes >= 32_768 && writes <= 32_768 + 3 * 256, `${writes} writes`);
 });
 
-test("where a line carries less than is written, each partition has its turn", {
-  skip: IN_SHORT_RUNS,
-}, async (t) => {
+test("where a line carries less than is written, each partition has its turn", async (t) => {
   const { cluster, keyspace } = await eventualCluster(2, { nodes: 2, replicas: 2, storage: "model" }, 64);
   const [first, second] = cluster.nodes;
   await pass(cluster, 1_000);
@@ -135,17 +128,13 @@ async function sendSnapshots(partitions: number, keys: number, bytesAMs: number)
   return lines;
 }
 
-test("the snapshots of many partitions take turns, and no chunk is sent twice", {
-  skip: IN_SHORT_RUNS,
-}, async () => {
+test("the snapshots of many partitions take turns, and no chunk is sent twice", async () => {
   const { sentBytes, waitMsMax } = await sendSnapshots(12, 1_500, 5 * KIB);
   assert(waitMsMax < 450, `a frame waited for ${waitMsMax} ms`);
   assert(sentBytes < 13 * MIB, `${sentBytes} bytes`);
 });
 
-test("where a chunk takes longer than an election time-out, only the first few are sent twice", {
-  skip: IN_SHORT_RUNS,
-}, async () => {
+test("where a chunk takes longer than an election time-out, only the first few are sent twice", async () => {
   const { sentBytes } = await sendSnapshots(1, 1_000, KIB);
   assert(sentBytes < 11 * MIB, `${sentBytes} bytes`);
 });

@@ -42,7 +42,9 @@ async function checkKeys(cluster: SimCluster, via: SimNode): Promise<void> {
 }
 
 for (const nodes of [1, 3]) {
-  test(`after all clocks of ${nodes} were ahead, keys live as long as they are told to at once`, async () => {
+  test(`after all clocks of ${nodes} were ahead, keys live as long as they are told to at once`, {
+    skip: IN_SHORT_RUNS,
+  }, async () => {
     for (const aheadMs of [5_000, HOUR_MS, YEAR_MS]) {
       const cluster = await startedCluster({ nodes, partitions: PARTITIONS, skewMs: 0 });
       const [via] = cluster.nodes;

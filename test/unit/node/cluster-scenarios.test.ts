@@ -196,7 +196,7 @@ test("a node counts the bytes that it keeps for commands that wait for earlier o
   assert.equal(kept(), 0);
 });
 
-test("a node can be stopped at any moment of its start", async () => {
+test("a node can be stopped at any moment of its start", { skip: IN_SHORT_RUNS }, async () => {
   for (const nodes of [1, 3]) {
     for (let afterMs = 0; afterMs < 10; afterMs += 1) {
       const cluster = new SimCluster({ seed: 1 + afterMs, nodes });

@@ -102,7 +102,9 @@ test("a node gives up at any refused operation of its disk, answers no write aft
   assert(seen.log > 20 && seen.checkpoint > 5, JSON.stringify(seen));
 });
 
-test("the others of three go on when the disk of one refuses, and it has all that was answered when it is back", async () => {
+test("the others of three go on when the disk of one refuses, and it has all that was answered when it is back", {
+  skip: IN_SHORT_RUNS,
+}, async () => {
   for (let n = 1; n <= 160; n += 23) {
     const cluster = await startedCluster({ seed: n, partitions: 2, storage: "files" });
     const [sim, other] = cluster.nodes;

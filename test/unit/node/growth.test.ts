@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { SimCluster, SimNode } from "../../../sim/cluster/cluster.js";
 import type { RecoveryPlan } from "../../../src/node/protocol/database.js";
+import { IN_SHORT_RUNS } from "../../support/long-tests.js";
 import { ask, keysApart, outcomeOf, pass, startedCluster, until } from "./scenario.js";
 
 const PARTITIONS = 4;
@@ -24,7 +25,9 @@ async function lone(distanceMs = 0): Promise<{ cluster: SimCluster; keys: readon
   return { cluster, keys };
 }
 
-test("once a third node has joined, all copies of a partition get their votes together", async () => {
+test("once a third node has joined, all copies of a partition get their votes together", {
+  skip: IN_SHORT_RUNS,
+}, async () => {
   // So far from each other, a copy takes two seconds.
   const { cluster } = await lone(100);
   const [first, second, third] = cluster.nodes;

@@ -280,7 +280,9 @@ for (const [moment, hasCome] of [
   });
 }
 
-test("a node that has missed a join gives up nobody: the newcomer does, and all go on from what it has", async () => {
+test("a node that has missed a join gives up nobody: the newcomer does, and all go on from what it has", {
+  skip: IN_SHORT_RUNS,
+}, async () => {
   const cluster = await startedCluster({ nodes: 4, newcomers: 1, partitions: 4 });
   const [behind, second, third, newcomer] = cluster.nodes;
   const keys = keysApart(4, 4);

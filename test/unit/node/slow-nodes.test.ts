@@ -53,7 +53,9 @@ test("leaders leave a node whose disk is slow, stay away, and come back when it 
   await until(cluster, "it leads its share again", () => seen.isLeading, 90_000);
 });
 
-test("a node that stands still for seconds again and again is given no leaders between, but after the last time", async () => {
+test("a node that stands still for seconds again and again is given no leaders between, but after the last time", {
+  skip: IN_SHORT_RUNS,
+}, async () => {
   const cluster = await startedCluster({ nodes: 3, partitions: PARTITIONS, storage: "model" });
   const [, second] = cluster.nodes;
   const seen = watchSecond(cluster);

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import type { SimCluster, SimNode } from "../../../sim/cluster/cluster.js";
 import { keyspaceOf } from "../../../src/core/ids.js";
 import { isPublic } from "../../../src/node/cluster/map/split-map.js";
+import { IN_SHORT_RUNS } from "../../support/long-tests.js";
 import { ask, keysApart, outcomeOf, partitionOfKey, pass, startedCluster, until } from "./scenario.js";
 
 const SILENT_MS = 6_000;
@@ -60,7 +61,9 @@ async function expectKept(
   for (const key of keys) assert.equal(await ask(cluster, left, ["SET", key, "after"]), "OK");
 }
 
-test("a split is given up with nodes that have all of a new partition, and no key is lost with it", async () => {
+test("a split is given up with nodes that have all of a new partition, and no key is lost with it", {
+  skip: IN_SHORT_RUNS,
+}, async () => {
   const splitting = await splittingCluster();
   const { cluster, first, keys } = splitting;
   const [, { id }] = keyspacesOf(first);
@@ -90,7 +93,9 @@ test("a split is given up with nodes that have all of a new partition, and no ke
 
 for (const isServing of [false, true]) {
   const when = isServing ? "when they serve, and the old ones are still there" : "before they serve";
-  test(`new partitions that are lost ${when}, are filled from the old ones again`, async () => {
+  test(`new partitions that are lost ${when}, are filled from the old ones again`, {
+    skip: IN_SHORT_RUNS,
+  }, async () => {
     const splitting = await splittingCluster();
     const { cluster, first, keys } = splitting;
     await until(cluster, "others take over", () => keyspacesOf(first)[0].partitions === 10);
@@ -101,7 +106,9 @@ for (const isServing of [false, true]) {
   });
 }
 
-test("a split comes to its end though nothing is left of an old partition that has had many leaders", async () => {
+test("a split comes to its end though nothing is left of an old partition that has had many leaders", {
+  skip: IN_SHORT_RUNS,
+}, async () => {
   const splitting = await splittingCluster(5);
   const { cluster, first, before } = splitting;
   await until(cluster, "others take over", () => keyspacesOf(first)[0].partitions === 10);

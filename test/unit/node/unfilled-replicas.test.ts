@@ -4,6 +4,7 @@ import { test } from "node:test";
 import type { SimCluster, SimNode } from "../../../sim/cluster/cluster.js";
 import { setDraining } from "../../../sim/faults/move-faults.js";
 import type { RecoveryPlan } from "../../../src/node/protocol/database.js";
+import { IN_SHORT_RUNS } from "../../support/long-tests.js";
 import { ask, outcomeOf, pass, startedCluster, until } from "./scenario.js";
 
 async function createEventual(cluster: SimCluster, name: string, replicas: number): Promise<void> {
@@ -32,7 +33,7 @@ async function withOneEmptied() {
   return { cluster, whole, other, incarnationOf, read };
 }
 
-test("its node is rebuilt only once the other replica is filled", async () => {
+test("its node is rebuilt only once the other replica is filled", { skip: IN_SHORT_RUNS }, async () => {
   const { cluster, whole, incarnationOf, read } = await withOneEmptied();
   cluster.startSoon(whole, { rebuild: true });
   await pass(cluster, 10_000);
@@ -54,7 +55,9 @@ test("its node is not removed, even by force", async () => {
   assert.match(String(refusal), /partition 0 of the keyspace 'pairs' cannot go on without/);
 });
 
-test("whoever gives it up all the same is told that the partition is gone, and can go on", async () => {
+test("whoever gives it up all the same is told that the partition is gone, and can go on", {
+  skip: IN_SHORT_RUNS,
+}, async () => {
   const { cluster, whole, other, read } = await withOneEmptied();
   const plan = await outcomeOf(cluster, "there is a plan", other.node?.recovery.plan());
   assert(!(plan instanceof Error), String(plan));

@@ -11,6 +11,7 @@ import { MinikeyError } from "../../../src/core/errors.js";
 import { countUpTo, type Work } from "../../../src/core/work.js";
 import { LuaEngine, RunningScript, type RunOptions } from "../../../src/scripts/engine.js";
 import { SteppedCommand } from "../../../src/scripts/host.js";
+import { IN_SHORT_RUNS } from "../../support/long-tests.js";
 import { countKept } from "./kept-values.js";
 
 const STEPS = 20;
@@ -191,7 +192,9 @@ test("Lua keeps nothing of a call that is given up at any step, or is too slow t
   }
 });
 
-test("what a command throws after a pause goes through pcall, and a reply without room stops a script that does not catch that", async () => {
+test("what a command throws after a pause goes through pcall, and a reply without room stops a script that does not catch that", {
+  skip: IN_SHORT_RUNS,
+}, async () => {
   const { inSteps, atOnce, clock } = await open();
   assert.throws(() => inSteps("pcall(function() redis.call('throwing') end)"), missing);
   clock.msALook = 1 / 2;

@@ -5,7 +5,6 @@ import { type TestContext, test } from "node:test";
 import { connect } from "../../../../src/client/connect.js";
 import { MinikeyError } from "../../../../src/core/errors.js";
 import { systemClock } from "../../../../src/platform/clock.js";
-import { IN_SHORT_RUNS } from "../../../support/long-tests.js";
 import { MemoryDatabase } from "../../../support/memory-database.js";
 import { startMemoryServer } from "../../../support/memory-server.js";
 import { minikeyPath } from "../../../support/repository.js";
@@ -266,7 +265,7 @@ test("a trim is carried out as Redis logs it, with a LIMIT that no client may se
   assert.deepEqual(await client.command("XRANGE", "s", "-", "+"), [["3-1", ["LIMIT", "5"]]]);
 });
 
-test("an oversized command fails alone", { skip: IN_SHORT_RUNS }, async (t) => {
+test("an oversized command fails alone", async (t) => {
   const { address, client } = await start(t);
   const oversized = commands(`SET long ${"x".repeat(64 * 2 ** 20 + 1)}`, `SADD many${" m".repeat(2 ** 20)}`);
   const { err } = await load(address, oversized + commands("SET behind 1"));

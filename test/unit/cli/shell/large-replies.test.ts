@@ -8,6 +8,7 @@ import { type Form, print } from "../../../../src/cli/shell/result.js";
 import { Shell } from "../../../../src/cli/shell/shell.js";
 import { connect } from "../../../../src/client/connect.js";
 import { MinikeyError } from "../../../../src/core/errors.js";
+import { IN_SHORT_RUNS } from "../../../support/long-tests.js";
 import { startMemoryServer } from "../../../support/memory-server.js";
 import { ScriptedNode } from "../../client/scripted-node.js";
 
@@ -31,7 +32,9 @@ class Reader extends Writable {
   }
 }
 
-test("KEYS gives every key once, however many pages they fill, in every form", async (t) => {
+test("KEYS gives every key once, however many pages they fill, in every form", {
+  skip: IN_SHORT_RUNS,
+}, async (t) => {
   const server = await startMemoryServer();
   t.after(() => server.stop());
   const client = connect(server.address);

@@ -4,6 +4,7 @@ import { afterEach, test } from "node:test";
 import { Endpoints } from "../../../../src/cli/endpoints.js";
 import { print } from "../../../../src/cli/shell/result.js";
 import { Shell } from "../../../../src/cli/shell/shell.js";
+import { IN_SHORT_RUNS } from "../../../support/long-tests.js";
 import { waitFor } from "../../../support/wait.js";
 import { type Answer, bulk, ScriptedNode, SILENCE } from "../../client/scripted-node.js";
 
@@ -145,7 +146,9 @@ test("a k below the cluster's own warns of answers that are proven, and they are
   assert.deepEqual(commands(), [...replies.keys()]);
 });
 
-test("members that are not listed are watched, too: one that is down, that hangs, and that comes back", async () => {
+test("members that are not listed are watched, too: one that is down, that hangs, and that comes back", {
+  skip: IN_SHORT_RUNS,
+}, async () => {
   let isHanging = false;
   const [{ node }, second] = await startNodes(
     2,

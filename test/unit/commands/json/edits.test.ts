@@ -194,7 +194,7 @@ function assertCanonical(found: string): void {
   assert.ok(canonical.kind === "canonical" && canonical.bytes === bytes.bytes, found);
 }
 
-test("a field is added where its object is, and only there", () => {
+test("a field is added where its object is, and only there", { skip: IN_SHORT_RUNS }, () => {
   const anyNames = fc.array(
     anyStep.filter((step): step is ModelStep & { kind: "names" } => step.kind === "names" && !step.deep),
     { minLength: 1, maxLength: 3 },

@@ -5,7 +5,6 @@ import type { SimCluster, SimNode } from "../../../../sim/cluster/cluster.js";
 import type { SimClusterOptions } from "../../../../sim/cluster/cluster-options.js";
 import { MinikeyError } from "../../../../src/core/errors.js";
 import { listOf } from "../../../../src/core/lists.js";
-import { IN_SHORT_RUNS } from "../../../support/long-tests.js";
 import { eventualCluster } from "../eventual/eventual-cluster.js";
 import { ask, electionsWithin, keysApart, pass, pipeline, startedCluster, until } from "../scenario.js";
 
@@ -81,7 +80,7 @@ test("so does one in a command over partitions", async () => {
   assert.equal(largeFrames(), 8);
 });
 
-test("a load on one partition through all nodes is answered", { skip: IN_SHORT_RUNS }, async () => {
+test("a load on one partition through all nodes is answered", async () => {
   const cluster = await settledCluster();
   narrow(cluster, 4_000);
   const sets = listOf(40, (i) => ["SET", `{one}${i}`, LARGE.slice(0, 250_000)]);

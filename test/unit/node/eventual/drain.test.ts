@@ -10,7 +10,9 @@ import { eventualCluster } from "./eventual-cluster.js";
 
 const LEVELS = ["one", "quorum", "all"] as const;
 
-test("no command fails at any level while a node is emptied, and what was written there is on the others", async () => {
+test("no command fails at any level while a node is emptied, and what was written there is on the others", {
+  skip: IN_SHORT_RUNS,
+}, async () => {
   const { cluster, keyspace } = await eventualCluster(3, { nodes: 4 });
   const [first, second] = cluster.nodes;
   const holds = ({ node }: typeof first) =>

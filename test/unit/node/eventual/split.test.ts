@@ -5,6 +5,7 @@ import { newContext } from "../../../../sim/cluster/client.js";
 import type { SimCluster, SimNode } from "../../../../sim/cluster/cluster.js";
 import type { KeyspaceId } from "../../../../src/core/ids.js";
 import { isPublic } from "../../../../src/node/cluster/map/split-map.js";
+import { IN_SHORT_RUNS } from "../../../support/long-tests.js";
 import { ask, outcomeOf, partitionOfKey, pass, until } from "../scenario.js";
 import { eventualCluster } from "./eventual-cluster.js";
 
@@ -24,7 +25,9 @@ async function read(cluster: SimCluster, sim: SimNode, keyspace: KeyspaceId, key
   return await ask(cluster, sim, ["GET", key], { keyspace, readLevel: "all" });
 }
 
-test("no command fails at any level while an eventual keyspace is split, and nothing is lost", async () => {
+test("no command fails at any level while an eventual keyspace is split, and nothing is lost", {
+  skip: IN_SHORT_RUNS,
+}, async () => {
   const { cluster, keyspace } = await eventualCluster(3, { nodes: 4 });
   const [first, second] = cluster.nodes;
   for (let i = 0; i < 40; i += 1) await ask(cluster, first, ["SET", `old${i}`, "before"], { keyspace });
@@ -59,7 +62,9 @@ test("no command fails at any level while an eventual keyspace is split, and not
   assert.equal(await read(cluster, first, keyspace, "once"), "1");
 });
 
-test("a replica that was away takes over what only it has, and brings nothing back that was deleted", async () => {
+test("a replica that was away takes over what only it has, and brings nothing back that was deleted", {
+  skip: IN_SHORT_RUNS,
+}, async () => {
   const { cluster, keyspace } = await eventualCluster(3);
   const [first, second, third] = cluster.nodes;
   const one = { keyspace, readLevel: "one", writeLevel: "one" } as const;

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { spanOf } from "../../../../src/collections/node.js";
 import { allocBytes, latin1ToBytes } from "../../../../src/core/bytes.js";
 import { StorePages, SWEPT_BYTES_MAX } from "../../../../src/node/partition/store-pages.js";
+import { IN_SHORT_RUNS } from "../../../support/long-tests.js";
 import { newStore } from "./partition-fixture.js";
 
 /** Pages that are dropped while somebody reads them. */
@@ -29,7 +30,9 @@ test("the store is not searched for pages that were dropped since it was opened"
   assert.deepEqual([store.count("meta"), ranges.callCount()], [0, 0]);
 });
 
-test("pages go that were dropped before a restart, or are more than is remembered", async () => {
+test("pages go that were dropped before a restart, or are more than is remembered", {
+  skip: IN_SHORT_RUNS,
+}, async () => {
   const store = await newStore();
   const before = new StorePages(store);
   dropKept(before, 10);

@@ -6,6 +6,7 @@ import { SimStore } from "../../../../sim/disk/durable.js";
 import { listOf } from "../../../../src/core/lists.js";
 import { StepReads } from "../../../../src/node/preloading/step-reads.js";
 import type { BackgroundOwner } from "../../../../src/ports/preloader.js";
+import { IN_SHORT_RUNS } from "../../../support/long-tests.js";
 import { NotingPreloader } from "../../../support/noting-preloader.js";
 import { eventualCluster } from "../eventual/eventual-cluster.js";
 import { ask, pass, until } from "../scenario.js";
@@ -85,7 +86,9 @@ for (const [count, valueBytes] of [
   [1_000, 200],
   [100, 70_000],
 ]) {
-  test(`it loads the values of ${valueBytes} bytes that another has missed, and rests meanwhile`, async (t) => {
+  test(`it loads the values of ${valueBytes} bytes that another has missed, and rests meanwhile`, {
+    skip: IN_SHORT_RUNS,
+  }, async (t) => {
     const { cluster, keyspace, disk, fill, loadedFor } = await slowCluster(3, 3);
     const away = cluster.nodes[2];
     cluster.crash(away);

@@ -12,7 +12,6 @@ import { ApplyQueue } from "../../../../src/node/replication/apply-queue.js";
 import { GroupReplica } from "../../../../src/node/replication/group-replica.js";
 import { Groups } from "../../../../src/node/replication/groups.js";
 import { DeflateCompressor } from "../../../../src/platform/deflate.js";
-import { IN_SHORT_RUNS } from "../../../support/long-tests.js";
 import { replies as answersTo } from "../connections.js";
 import { commandEntry } from "../partition/partition-fixture.js";
 import {
@@ -49,9 +48,7 @@ function withholdData(t: TestContext) {
   });
 }
 
-test("heavy commands, and many of middling weight, are applied a little in each turn", {
-  skip: IN_SHORT_RUNS,
-}, async (t) => {
+test("heavy commands, and many of middling weight, are applied a little in each turn", async (t) => {
   const cluster = await busyCluster(1);
   const inserts = t.mock.method(EditableTree.prototype, "insertAt").mock;
   const counts = [1, 3_000, 3_000, ...Array.from({ length: 30 }, () => 100)];
@@ -89,9 +86,7 @@ test("the more commands have to go through, the fewer share an entry", async (t)
   }
 });
 
-test("beside a command of six seconds other partitions answer, and its own makes clients wait without an error", {
-  skip: IN_SHORT_RUNS,
-}, async (t) => {
+test("beside a command of six seconds other partitions answer, and its own makes clients wait without an error", async (t) => {
   const cluster = await busyCluster(20);
   const applied = t.mock.method(PartitionMachine.prototype, "apply").mock;
   const heavy = pipeline(cluster, 0, [["SADD", A, ...members(20_000)]]);
@@ -160,7 +155,7 @@ test("but not once that partition has lost its majority", async () => {
   assert.match(String(heavy[0]), /may or may not be applied/);
 });
 
-test("a client waits for a busy partition for 30 s at most", { skip: IN_SHORT_RUNS }, async () => {
+test("a client waits for a busy partition for 30 s at most", async () => {
   const cluster = await busyCluster(20);
   const startMs = cluster.world.nowMs;
   const replies = pipeline(cluster, 0, [["RPUSH", A, ...members(120_000)]]);

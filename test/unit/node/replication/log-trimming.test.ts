@@ -7,7 +7,6 @@ import { listOf } from "../../../../src/core/lists.js";
 import { GroupReplica } from "../../../../src/node/replication/group-replica.js";
 import { SnapshotSender } from "../../../../src/node/replication/snapshot-sender.js";
 import type { CompressionMode } from "../../../../src/node/requests/writes/batch-compression.js";
-import { IN_SHORT_RUNS } from "../../../support/long-tests.js";
 import {
   ask,
   keysApart,
@@ -76,9 +75,7 @@ for (const [role, place] of [
   ["leader", 0],
   ["follower", 1],
 ] as const) {
-  test(`a ${role} that was dead gets the log, which the others then let go of`, {
-    skip: IN_SHORT_RUNS,
-  }, async (t) => {
+  test(`a ${role} that was dead gets the log, which the others then let go of`, async (t) => {
     const { cluster, nodes, snapshotsFor, replicas } = await filledCluster(t);
     cluster.crash(nodes[place]);
     await write(cluster, nodes[2], 8);
@@ -96,7 +93,7 @@ test("so does one that was silent", async (t) => {
   assert.equal(await snapshotsFor(silent), 0);
 });
 
-test("and a leader whose connections break after another was elected", { skip: IN_SHORT_RUNS }, async (t) => {
+test("and a leader whose connections break after another was elected", async (t) => {
   const { cluster, nodes, snapshotsFor } = await filledCluster(t);
   const [silent, ...others] = nodes;
   const undos = others.map(({ id }) => cluster.world.network.stall(silent.id, id));
@@ -111,7 +108,7 @@ for (const [room, missedBytesMax, snapshots] of [
   ["the log", 100 * MB, 0],
   ["snapshots of partition and metadata, when the log on disk had no room", 0, 2],
 ] as const) {
-  test(`of nodes that stop in turn, the first gets ${room}`, { skip: IN_SHORT_RUNS }, async (t) => {
+  test(`of nodes that stop in turn, the first gets ${room}`, async (t) => {
     const { cluster, nodes, snapshotsFor } = await filledCluster(t, missedBytesMax);
     for (const sim of nodes) {
       await outcomeOf(cluster, "it stops", new Promise<void>((resolve) => cluster.stop(sim, resolve)));
@@ -122,7 +119,7 @@ for (const [room, missedBytesMax, snapshots] of [
   });
 }
 
-test("also from a replica that has come to lead since", { skip: IN_SHORT_RUNS }, async (t) => {
+test("also from a replica that has come to lead since", async (t) => {
   const { cluster, nodes, snapshotsFor } = await filledCluster(t);
   const [leader, away] = nodes;
   cluster.crash(away);
@@ -133,7 +130,7 @@ test("also from a replica that has come to lead since", { skip: IN_SHORT_RUNS },
   assert.equal(await snapshotsFor(leader), 0);
 });
 
-test("all partitions together send it in rounds, and nothing twice", { skip: IN_SHORT_RUNS }, async (t) => {
+test("all partitions together send it in rounds, and nothing twice", async (t) => {
   const tags = keysApart(3, 3);
   const { cluster, nodes, snapshotsFor } = await filledCluster(t, 100 * MB, tags);
   const [away, ...others] = nodes;
@@ -144,9 +141,7 @@ test("all partitions together send it in rounds, and nothing twice", { skip: IN_
   assert(lines.waitMsMax < 250 && lines.sentBytes < 25 * MB, JSON.stringify(lines));
 });
 
-test("for more than half of the data it gets a snapshot, and nothing further is kept", {
-  skip: IN_SHORT_RUNS,
-}, async (t) => {
+test("for more than half of the data it gets a snapshot, and nothing further is kept", async (t) => {
   const { cluster, nodes, snapshotsFor, replicas } = await filledCluster(t);
   cluster.crash(nodes[0]);
   await write(cluster, nodes[2], 18);
@@ -158,7 +153,7 @@ test("for more than half of the data it gets a snapshot, and nothing further is 
     assert(longestLog([replica]) > 5 * MB, "the next time it is kept again");
 });
 
-test("compressed entries count for what they stand for", { skip: IN_SHORT_RUNS }, async (t) => {
+test("compressed entries count for what they stand for", async (t) => {
   const { cluster, nodes, snapshotsFor } = await filledCluster(t, 100 * MB, ["key"], "always");
   cluster.crash(nodes[1]);
   await write(cluster, nodes[0], 24);
@@ -166,9 +161,7 @@ test("compressed entries count for what they stand for", { skip: IN_SHORT_RUNS }
   assert.equal(await snapshotsFor(nodes[1]), 1);
 });
 
-test("without room for all, one partition is given up and the other is not", {
-  skip: IN_SHORT_RUNS,
-}, async (t) => {
+test("without room for all, one partition is given up and the other is not", async (t) => {
   const tags = keysApart(2, 2);
   const { cluster, nodes, snapshotsFor, replicas } = await filledCluster(t, 11 * MB, tags);
   cluster.crash(nodes[0]);

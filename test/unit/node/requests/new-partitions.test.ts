@@ -68,7 +68,9 @@ test("on slow disks the first writes to an unused number are a pause, not an err
 });
 
 for (const nodes of [3, 5]) {
-  test(`writes and reads wait beyond a request's time for replicas that ${nodes} nodes are slow to open`, async () => {
+  test(`writes and reads wait beyond a request's time for replicas that ${nodes} nodes are slow to open`, {
+    skip: IN_SHORT_RUNS,
+  }, async () => {
     const cluster = await startedCluster({ nodes, replicas: 3, partitions: PARTITIONS });
     const [first, second] = cluster.nodes;
     slowDownOpening(cluster, 600);

@@ -8,6 +8,7 @@ import type { Message } from "../../../../src/codec/raft-types.js";
 import { MinikeyError } from "../../../../src/core/errors.js";
 import { LockedReads } from "../../../../src/node/requests/reads/locked-reads.js";
 import { Raft } from "../../../../src/raft/raft.js";
+import { IN_SHORT_RUNS } from "../../../support/long-tests.js";
 import { keysApart, partitionOfKey, pass, pipeline, startedCluster, until } from "../scenario.js";
 
 const PARTITIONS = 6;
@@ -93,7 +94,9 @@ test("an election that outlasts a lock's time is a pause for transactions that w
   assert.deepEqual(answers, new Set<unknown>(["OK", 0]));
 });
 
-test("an election that outlasts a lock's time is a pause for MGETs that lock their keys", async (t) => {
+test("an election that outlasts a lock's time is a pause for MGETs that lock their keys", {
+  skip: IN_SHORT_RUNS,
+}, async (t) => {
   const cluster = await settledCluster({ partitions: 3, distanceMs: 5 });
   const keys = keysApart(3, 3);
   const reads = t.mock.method(LockedReads.prototype, "read").mock;
@@ -188,7 +191,9 @@ for (const [when, afterMs] of [
   });
 }
 
-test("a slow election is a pause for keys that a transaction has locked in another partition, on every node", async (t) => {
+test("a slow election is a pause for keys that a transaction has locked in another partition, on every node", {
+  skip: IN_SHORT_RUNS,
+}, async (t) => {
   const cluster = await settledCluster({ nodes: 5, partitions: 2 });
   const [electing, sound] = cluster.nodes[0].node?.status().partitions ?? [];
   assert.notEqual(electing.leader, sound.leader);

@@ -352,7 +352,9 @@ describe("the limit of all users' size", () => {
     assert.equal(namesIn(access), "default,small");
   });
 
-  it("lets a user be locked out or get a password, though that takes more room", async () => {
+  it("lets a user be locked out or get a password, though that takes more room", {
+    skip: IN_SHORT_RUNS,
+  }, async () => {
     const { access } = await setUpWithRoom(-16);
     for (const rule of ["off", ">secret", "resetdbs", "-flushall"]) await access.setUser("default", [rule]);
     assert.equal(access.accountOf("default")?.user.isOn, false);

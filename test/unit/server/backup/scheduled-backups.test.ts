@@ -17,6 +17,7 @@ import {
 } from "../../../../src/server/backup/schedule.js";
 import { dueMs, ScheduledBackups } from "../../../../src/server/backup/scheduled-backups.js";
 import { HandClock } from "../../../support/hand-clock.js";
+import { IN_SHORT_RUNS } from "../../../support/long-tests.js";
 import { MemoryDatabase } from "../../../support/memory-database.js";
 import { MemoryDocument } from "../../../support/memory-document.js";
 import { startMemoryServer } from "../../../support/memory-server.js";
@@ -26,7 +27,9 @@ import { waitFor } from "../../../support/wait.js";
 
 const EMPTY = { clusterId: "c", version: "0", keyspaces: [] };
 
-test("the node whose turn it is takes a backup, keeps the newest, and says what went wrong", async (t) => {
+test("the node whose turn it is takes a backup, keeps the newest, and says what went wrong", {
+  skip: IN_SHORT_RUNS,
+}, async (t) => {
   const directory = makeTempDir(t);
   const old = ["20200101T000000Z", "20210101T000000Z"].map((stamp) => `minikey-${stamp}.backup`);
   const ofWrongClock = ["20370101T000000Z", "20380101T000000Z"].map((stamp) => `minikey-${stamp}.backup`);

@@ -7,6 +7,7 @@ import { afterEach, test } from "node:test";
 import { systemClock } from "../../../../src/platform/clock.js";
 import { BlockedInput } from "../../../../src/server/resp/blocked-input.js";
 import { ByteBudget } from "../../../../src/server/resp/parsing/byte-budget.js";
+import { IN_SHORT_RUNS } from "../../../support/long-tests.js";
 import { MemoryDatabase } from "../../../support/memory-database.js";
 import { startMemoryServer } from "../../../support/memory-server.js";
 import { encodeRequest, RawConnection } from "../../../support/raw-replies.js";
@@ -148,7 +149,9 @@ test("a client that has gone takes nothing", async () => {
   assert.equal(await textOf(next), "*2\r\n$1\r\na\r\n$1\r\n1\r\n");
 });
 
-test("nor one that has sent megabytes behind its wait, however many have done so before", async () => {
+test("nor one that has sent megabytes behind its wait, however many have done so before", {
+  skip: IN_SHORT_RUNS,
+}, async () => {
   const { ask, block, blockedCount } = await start();
   const behind = Buffer.concat(
     Array.from({ length: 30 }, () => encodeRequest(["SET", "k", "v".repeat(1e6)])),

@@ -223,7 +223,9 @@ test("WAIT writes nothing where there is nothing to confirm", async (t) => {
   assert.deepEqual([answers, barriers.callCount()], [[2, "OK", 1, 2, 2, "OK", 1], 1]);
 });
 
-test("WAIT for a replica that stands still holds up nobody's transactions", async () => {
+test("WAIT for a replica that stands still holds up nobody's transactions", {
+  skip: IN_SHORT_RUNS,
+}, async () => {
   const cluster = await startedCluster();
   const [node, , third] = cluster.nodes;
   await pass(cluster, 5_000);

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { newContext } from "../../../../../sim/cluster/client.js";
 import type { SimNode } from "../../../../../sim/cluster/cluster.js";
+import { IN_SHORT_RUNS } from "../../../../support/long-tests.js";
 import { ask, keysApart, pass, until } from "../../scenario.js";
 import { eventualCluster, refusal } from "../eventual-cluster.js";
 
@@ -79,7 +80,9 @@ test("a write that finds its work done by an earlier try is not answered before 
   assert.equal(await ask(cluster, second, ["TTL", "key"], { keyspace, readLevel: "quorum" }), -1);
 });
 
-test("FLUSHDB at quorum removes what was written at quorum, also through a replica that lacks it", async () => {
+test("FLUSHDB at quorum removes what was written at quorum, also through a replica that lacks it", {
+  skip: IN_SHORT_RUNS,
+}, async () => {
   const { cluster, keyspace } = await eventualCluster(3, { storage: "files" }, 1);
   const [first, second, third] = cluster.nodes;
   const quorum = { keyspace, writeLevel: "quorum" } as const;

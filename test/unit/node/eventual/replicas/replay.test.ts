@@ -184,7 +184,9 @@ test("a restart comes back to what was durable, from any checkpoint, and every a
   );
 });
 
-test("what is let go of beside the log changes nothing that clients see, before and after restarts", async () => {
+test("what is let go of beside the log changes nothing that clients see, before and after restarts", {
+  skip: IN_SHORT_RUNS,
+}, async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(anyAction, { maxLength: 60 }), async (actions) => {
       await new Life(sameValues).run(actions);

@@ -13,7 +13,6 @@ import {
   unknownOutcome,
 } from "../../../../../src/node/requests/transactions/transaction-commits.js";
 import { WritePlaces } from "../../../../../src/node/requests/writes/write-places.js";
-import { IN_SHORT_RUNS } from "../../../../support/long-tests.js";
 import { send as sendAll } from "../../connections.js";
 import { ask, keysApart, outcomeOf, partitionOfKey, pass, startedCluster } from "../../scenario.js";
 
@@ -224,9 +223,7 @@ test("so are EVAL_RO and an EXEC that only reads, and no EXEC that writes", asyn
     assert.match(await behindWrites([["MULTI"], write, read, ["EXEC"]]), /all or none may be done/);
 });
 
-test("a key that others write all the time is soon read by itself, and no longer makes scripts run again", {
-  skip: IN_SHORT_RUNS,
-}, async (t) => {
+test("a key that others write all the time is soon read by itself, and no longer makes scripts run again", async (t) => {
   const { cluster, send } = await connected();
   let isWriting = true;
   const write = (): void => {
@@ -253,9 +250,7 @@ test("a key that others write all the time is soon read by itself, and no longer
   assert(scripted.callCount() > 0, "it shares commits again");
 });
 
-test("nodes with the same mix of scripts and popular keys take turns, and keep no key out", {
-  skip: IN_SHORT_RUNS,
-}, async (t) => {
+test("nodes with the same mix of scripts and popular keys take turns, and keep no key out", async (t) => {
   const { cluster } = await connected();
   const burst = listOf(10, (i) => [add(`limit ${i}`), ["GET", A], ["SET", B, `${i}`], ["INCR", C]]).flat();
   const connections = new RedisConnections(cluster);

@@ -5,6 +5,7 @@ import { RedisConnections } from "../../../../../sim/library/redis-connection.js
 import { listOf } from "../../../../../src/core/lists.js";
 import { CommandStarter } from "../../../../../src/node/requests/dispatch/command-starter.js";
 import { TransactionCommits } from "../../../../../src/node/requests/transactions/transaction-commits.js";
+import { IN_SHORT_RUNS } from "../../../../support/long-tests.js";
 import { ask, keysApart, outcomeOf, pass, startedCluster } from "../../scenario.js";
 
 const [A, B, C] = keysApart(3, 3);
@@ -44,7 +45,7 @@ test("no command of a burst goes by itself, and each sees those before it", asyn
   assert.equal(alone.callCount(), 0);
 });
 
-test("a round waits for most of a burst that trickles in", async (t) => {
+test("a round waits for most of a burst that trickles in", { skip: IN_SHORT_RUNS }, async (t) => {
   const { send } = await mixing(30, 0.05);
   const commits = t.mock.method(TransactionCommits.prototype, "commit").mock;
   const single = t.mock.method(TransactionCommits.prototype, "commitAtOnce").mock;
@@ -68,7 +69,7 @@ test("a consumer that may wait goes by itself, and so does what follows it", asy
   assert.deepEqual(names, ["XREADGROUP", "INCR", "INCR"]);
 });
 
-test("another client's transaction waits for no burst", async () => {
+test("another client's transaction waits for no burst", { skip: IN_SHORT_RUNS }, async () => {
   const { cluster, send } = await mixing(0, 0.05);
   const tookMs = async (key: string) => {
     const beganMs = cluster.world.nowMs;

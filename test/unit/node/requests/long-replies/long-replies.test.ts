@@ -13,7 +13,6 @@ import {
   encodeFetchMessage,
 } from "../../../../../src/node/requests/long-replies/frames.js";
 import { LongReplyServer } from "../../../../../src/node/requests/long-replies/long-reply-server.js";
-import { IN_SHORT_RUNS } from "../../../../support/long-tests.js";
 import { ask, narrowLinesTo, pass, until } from "../../scenario.js";
 import { codeOf } from "../reads/reader-fixture.js";
 import { send, startRoles, untilAnswered } from "../roles.js";
@@ -65,9 +64,7 @@ test("a short one is not fetched", async () => {
   assert.deepEqual(seen.kinds, []);
 });
 
-test("whole values, streams and heavy reads are fetched, and are what a replica answers", {
-  skip: IN_SHORT_RUNS,
-}, async () => {
+test("whole values, streams and heavy reads are fetched, and are what a replica answers", async () => {
   const { cluster, leader, outsider, count } = await startWithList();
   const members = listOf(30_000, String);
   await ask(cluster, leader, ["SADD", "a", ...members.slice(0, 20_000)]);
@@ -107,7 +104,7 @@ test("it takes as long as its line does, and other clients are answered meanwhil
   assert.deepEqual([long, count("begin")], [[ELEMENTS], 1]);
 });
 
-test("many wait their turn for longer than a request's time", { skip: IN_SHORT_RUNS }, async () => {
+test("many wait their turn for longer than a request's time", async () => {
   const { cluster, leader, outsider, count } = await startWithList();
   cluster.world.network.setDistance(leader.id, outsider.id, 100);
   const clients = listOf(8, () => send(cluster, outsider, ALL));
@@ -115,7 +112,7 @@ test("many wait their turn for longer than a request's time", { skip: IN_SHORT_R
   assert.deepEqual([clients, count("begin")], [listOf(8, () => [ELEMENTS]), 8]);
 });
 
-test("larger ones do not fill a narrow line", { skip: IN_SHORT_RUNS }, async () => {
+test("larger ones do not fill a narrow line", async () => {
   const { cluster, outsider } = await startWithList();
   const lines = narrowLinesTo(cluster, outsider, 2_000);
   const clients = listOf(30, () => send(cluster, outsider, "LRANGE list 0 5500"));
@@ -123,9 +120,7 @@ test("larger ones do not fill a narrow line", { skip: IN_SHORT_RUNS }, async () 
   assert.ok(lines.waitMsMax < 700, `${lines.waitMsMax} ms`);
 });
 
-test("small ones are fetched many at a time, and the reads behind them hold up no other client", {
-  skip: IN_SHORT_RUNS,
-}, async () => {
+test("small ones are fetched many at a time, and the reads behind them hold up no other client", async () => {
   const { cluster, leader, outsider } = await startWithList();
   const short = listOf(9_000, String);
   await ask(cluster, leader, ["RPUSH", "short", ...short]);
@@ -231,9 +226,7 @@ test("a node that is not known to fetch gets the whole reply", async (t) => {
 
 const POP = "LPOP list 9000";
 
-test("the reply to a long pop is fetched in pieces, and the commands behind it are answered", {
-  skip: IN_SHORT_RUNS,
-}, async () => {
+test("the reply to a long pop is fetched in pieces, and the commands behind it are answered", async () => {
   const { cluster, leader, outsider, seen } = await startWithList();
   cluster.world.network.setDistance(leader.id, outsider.id, 250);
   assert.deepEqual(await answersTo(cluster, outsider, POP, "LPOP list", "LLEN list"), [
@@ -244,7 +237,7 @@ test("the reply to a long pop is fetched in pieces, and the commands behind it a
   assert.ok(seen.frameBytesMax < FRAME_BYTES_MAX, `a frame of ${seen.frameBytesMax} bytes`);
 });
 
-test("it is waited for as long as pieces come, and sent once", { skip: IN_SHORT_RUNS }, async () => {
+test("it is waited for as long as pieces come, and sent once", async () => {
   const { cluster, leader, outsider, count } = await startWithList(SEED_OF_TINY_PIECES);
   cluster.world.network.setDistance(leader.id, outsider.id, 10);
   const beganMs = cluster.world.nowMs;
@@ -255,9 +248,7 @@ test("it is waited for as long as pieces come, and sent once", { skip: IN_SHORT_
   assert.ok(cluster.world.nowMs - beganMs > 35_000);
 });
 
-test("it waits for no reads that are fetched, and a short one is not fetched", {
-  skip: IN_SHORT_RUNS,
-}, async () => {
+test("it waits for no reads that are fetched, and a short one is not fetched", async () => {
   const { cluster, leader, outsider, count, untilPieces } = await startWithList();
   const [jobs, numbers] = [ELEMENTS.slice(0, 9_000), listOf(9_000, String)];
   await ask(cluster, leader, ["RPUSH", "jobs", ...jobs, ...numbers]);
@@ -277,7 +268,7 @@ test("at level all it is offered, too", async () => {
   assert.equal(count("offer"), 1);
 });
 
-test("pops whose fetches fail together are each sent again about once", { skip: IN_SHORT_RUNS }, async () => {
+test("pops whose fetches fail together are each sent again about once", async () => {
   const { cluster, leader, outsider, count, untilPieces } = await startWithList();
   for (let i = 0; i < 7; i += 1) await ask(cluster, leader, ["RPUSH", "list", ...ELEMENTS]);
   cluster.world.network.setDistance(leader.id, outsider.id, 20);
@@ -302,9 +293,7 @@ test("a follower that applies the pop itself fetches no more", async () => {
 });
 
 for (const [what, strike] of Object.entries(FAULTS)) {
-  test(`when the leader ${what} amid the pieces of a pop, the next one has them, and nothing is popped twice`, {
-    skip: IN_SHORT_RUNS,
-  }, async () => {
+  test(`when the leader ${what} amid the pieces of a pop, the next one has them, and nothing is popped twice`, async () => {
     const { cluster, leader, outsider, untilPieces } = await startWithList();
     const answers = send(cluster, outsider, POP, "LLEN list");
     await untilPieces(3);
@@ -320,9 +309,7 @@ test("a node that is not known to fetch gets all of a pop", async (t) => {
   assert.deepEqual([await answersTo(cluster, outsider, POP), seen.kinds], [[ELEMENTS.slice(0, 9_000)], []]);
 });
 
-test("a pop whose piece is lost is asked for again without waiting for its time-out", {
-  skip: IN_SHORT_RUNS,
-}, async () => {
+test("a pop whose piece is lost is asked for again without waiting for its time-out", async () => {
   const { cluster, outsider, count } = await startWithList();
   cluster.world.network.tamper = (_from, _to, bytes) => {
     const isLost =

@@ -55,7 +55,9 @@ test("a read of a key that transactions write one after the other is carried out
 });
 
 for (const words of [["DBSIZE"], ["KEYS", "*"]]) {
-  test(`${words[0]} waits for no transaction that begins after it, though partitions are never without one`, async () => {
+  test(`${words[0]} waits for no transaction that begins after it, though partitions are never without one`, {
+    skip: IN_SHORT_RUNS,
+  }, async () => {
     const cluster = await startedCluster({ partitions: PARTITIONS, distanceMs: 2 });
     const pairs = Array.from({ length: 9 }, (_, i) => keysApart(PARTITIONS, 2, `pair${i}-`));
     for (const [i, keys] of pairs.entries()) {

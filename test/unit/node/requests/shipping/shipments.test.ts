@@ -18,7 +18,6 @@ import { Requests } from "../../../../../src/node/requests/requests.js";
 import { encodeRequest, packCargo, unpackCargo } from "../../../../../src/node/requests/shipping/frames.js";
 import { CommitPace } from "../../../../../src/node/requests/transactions/commit-pace.js";
 import { TransactionCommits } from "../../../../../src/node/requests/transactions/transaction-commits.js";
-import { IN_SHORT_RUNS } from "../../../../support/long-tests.js";
 import { listen } from "../../connections.js";
 import { runLogVersion } from "../../first-release.js";
 import { ask, outcomeOf, pass, until } from "../../scenario.js";
@@ -45,9 +44,7 @@ const answersTo = ({ frames }: Crowd, text: string): string[] =>
       frame.type === "answer" ? [frame.reply instanceof Slice ? "receipt" : "declined"] : [],
     );
 
-test("scripts of several nodes on the same keys share their commits, and take no turns", {
-  skip: IN_SHORT_RUNS,
-}, async (t) => {
+test("scripts of several nodes on the same keys share their commits, and take no turns", async (t) => {
   const crowd = await shippingCrowd();
   await pass(crowd.cluster, 2_000);
   const commits = t.mock.method(TransactionCommits.prototype, "commit").mock;
@@ -75,9 +72,7 @@ test("a node ships no more once the others have left its keys alone", async () =
   assert.equal(crowd.frames.length, length);
 });
 
-test("a node that only ships learns from that when commits are quick again", {
-  skip: IN_SHORT_RUNS,
-}, async (t) => {
+test("a node that only ships learns from that when commits are quick again", async (t) => {
   const crowd = await shippingCrowd();
   await pass(crowd.cluster, 2_000);
   const notes = t.mock.method(CommitPace.prototype, "note").mock;
@@ -91,9 +86,7 @@ test("a node that only ships learns from that when commits are quick again", {
   );
 });
 
-test("the receiver becomes the home of the keyspace, though no client asks it", {
-  skip: IN_SHORT_RUNS,
-}, async () => {
+test("the receiver becomes the home of the keyspace, though no client asks it", async () => {
   const { cluster, receiver } = await shippingCrowd({ homeRules: HOME_RULES });
   const leaders = () => receiver.node?.status().partitions.map(({ leader }) => leader) ?? [];
   await until(cluster, "it leads all", () => leaders().every((leader) => leader === receiver.id), 10_000);
@@ -187,9 +180,7 @@ test("a stale read shows what its connection's shipped script has written", asyn
   await expectOwnWrites(crowd, crowd.senders[0], 20, ["GET", "KEYS"]);
 });
 
-test("on a node without a replica it needs a majority for as long as it could miss that", {
-  skip: IN_SHORT_RUNS,
-}, async (t) => {
+test("on a node without a replica it needs a majority for as long as it could miss that", async (t) => {
   const crowd = await shippingCrowd({ nodes: 5, replicas: 1, partitions: 3 });
   const { cluster, senders } = crowd;
   const leaders = senders[0].node?.status().partitions.map(({ leader }) => leader) ?? [];
@@ -311,9 +302,7 @@ test("a shipment with a key that is overrun at the receiver is declined", async 
   assert.deepEqual(answersTo(crowd, "hot"), ["declined"]);
 });
 
-test("keys that several nodes ship count as taken in turns at the receiver too, and so are not overrun", {
-  skip: IN_SHORT_RUNS,
-}, async (t) => {
+test("keys that several nodes ship count as taken in turns at the receiver too, and so are not overrun", async (t) => {
   const waits = t.mock.method(OverrunKeys.prototype, "onWaited").mock;
   const crowd = await shippingCrowd();
   await pass(crowd.cluster, 3_000);

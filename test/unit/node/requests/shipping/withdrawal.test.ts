@@ -14,7 +14,6 @@ import {
   type ShipmentFrame,
 } from "../../../../../src/node/requests/shipping/frames.js";
 import { CommitPace } from "../../../../../src/node/requests/transactions/commit-pace.js";
-import { IN_SHORT_RUNS } from "../../../../support/long-tests.js";
 import { ask, outcomeOf, pass, until } from "../../scenario.js";
 import { beside, C, type Crowd, PATIENCE_MS, shipmentIn, shippingCrowd } from "./crowd.js";
 
@@ -49,9 +48,7 @@ for (const [moment, untilThen] of [
   ["while it has their keys locked", untilLocked],
   ["as it answers", (crowd: Crowd) => untilSent(crowd, "answer")],
 ] as const) {
-  test(`a receiver that dies ${moment} holds its senders up for less than a second`, {
-    skip: IN_SHORT_RUNS,
-  }, async () => {
+  test(`a receiver that dies ${moment} holds its senders up for less than a second`, async () => {
     const crowd = await shippingCrowd();
     await untilThen(crowd);
     crowd.cluster.crash(crowd.receiver);
@@ -61,9 +58,7 @@ for (const [moment, untilThen] of [
   });
 }
 
-test("senders go on while their receiver stands still, and it carries out nothing of theirs when it wakes", {
-  skip: IN_SHORT_RUNS,
-}, async () => {
+test("senders go on while their receiver stands still, and it carries out nothing of theirs when it wakes", async () => {
   const crowd = await shippingCrowd();
   await untilSent(crowd, "answer");
   crowd.receiver.process?.pause();
@@ -103,7 +98,7 @@ test("the replies of a shipment whose answer is lost are those of its receipt", 
   await crowd.expectExactCounts();
 });
 
-test("a sender that is cut off says that the outcome is unknown", { skip: IN_SHORT_RUNS }, async () => {
+test("a sender that is cut off says that the outcome is unknown", async () => {
   const crowd = await shippingCrowd();
   const { cluster, senders } = crowd;
   const answer = crowd.connect().send(COUNT_ON_C, PATIENCE_MS);
@@ -132,9 +127,7 @@ test("a sender that cannot read the receipt says the same", async () => {
   assert.match(String(await crowd.send(COUNT_ON_C)), /all or none may be done/);
 });
 
-test("a sender whose sessions the partitions have forgotten goes on in later ones, whatever its clock says", {
-  skip: IN_SHORT_RUNS,
-}, async (t) => {
+test("a sender whose sessions the partitions have forgotten goes on in later ones, whatever its clock says", async (t) => {
   const crowd = await shippingCrowd();
   const secondOf = (session: string): number => Number(session.split("_")[0]);
   const forgotten = secondOf(crowd.frames[0].session) + 3_600;
@@ -151,9 +144,7 @@ test("a sender whose sessions the partitions have forgotten goes on in later one
   await crowd.expectExactCounts();
 });
 
-test("shipments whose answers are lost while the keyspace is split count once", {
-  skip: IN_SHORT_RUNS,
-}, async () => {
+test("shipments whose answers are lost while the keyspace is split count once", async () => {
   const crowd = await shippingCrowd();
   const { cluster, receiver } = crowd;
   changeAnswers(crowd);

@@ -15,6 +15,7 @@ import {
   CommandTransaction,
   type CommandTransactionHost,
 } from "../../../../../src/node/requests/transactions/command-transaction.js";
+import { IN_SHORT_RUNS } from "../../../../support/long-tests.js";
 import { MemoryView } from "../../../../support/memory-view.js";
 
 const LARGE = latin1ToBytes("v".repeat(5 * 1024 * 1024));
@@ -30,7 +31,9 @@ function runWithKeys(count: number, ...more: readonly string[][]): unknown {
   return transaction.run(new StagedView({ nowMs, valueBytesMax, mayBeginAgain: true }, base));
 }
 
-test("a heavy one asks for slices, unless it names more keys than a long one is sure to take", () => {
+test("a heavy one asks for slices, unless it names more keys than a long one is sure to take", {
+  skip: IN_SHORT_RUNS,
+}, () => {
   assert.throws(() => runWithKeys(5_000), TooLongForTurn);
   assert.equal((runWithKeys(262_145) as unknown[])[0], 0);
 });
@@ -39,7 +42,9 @@ test("nor does one that lists keys: the writes of these wait for a limited time"
   assert.equal((runWithKeys(5_000, ["DBSIZE"]) as unknown[])[0], 0);
 });
 
-test("one that answers megabytes begins again, unless it lists keys or names that many", () => {
+test("one that answers megabytes begins again, unless it lists keys or names that many", {
+  skip: IN_SHORT_RUNS,
+}, () => {
   const get = ["GET", "large"];
   assert.throws(() => runWithKeys(1, get), TooLongForTurn);
   assert.equal((runWithKeys(1, get, ["DBSIZE"]) as unknown[])[0], 0);

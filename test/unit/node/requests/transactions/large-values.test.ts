@@ -6,6 +6,7 @@ import { NOTHING_WATCHED, transactionWords } from "../../../../../sim/workloads/
 import { ExecReplies } from "../../../../../src/commands/transactions/exec-replies.js";
 import { listOf } from "../../../../../src/core/lists.js";
 import { TransactionSource } from "../../../../../src/node/requests/transactions/transaction-source.js";
+import { IN_SHORT_RUNS } from "../../../../support/long-tests.js";
 import { ask, keysApart, mostInOneTurn, pass, pipeline, startedCluster } from "../../scenario.js";
 
 const [A, B] = keysApart(3, 2);
@@ -44,7 +45,9 @@ for (const name of ["TRANSACT", "TRANSACT.HERE", "TRANSACT.LONG"]) {
   });
 }
 
-test("a MULTI that deletes 15 MiB copies a few of its values in a turn, and deletes all", async (t) => {
+test("a MULTI that deletes 15 MiB copies a few of its values in a turn, and deletes all", {
+  skip: IN_SHORT_RUNS,
+}, async (t) => {
   const cluster = await startedCluster({ seed: BUSY_SEED });
   await pass(cluster, 5_000);
   const keys = listOf(GETS, (i) => `value${i}`);

@@ -206,7 +206,9 @@ test("what it replaces itself does not count as written; with more than 64 MiB n
   assert.equal(await ask(cluster, sim, ["DBSIZE"]), 1);
 });
 
-test("a node without a replica carries it out, on a large collection, too", async () => {
+test("a node without a replica carries it out, on a large collection, too", {
+  skip: IN_SHORT_RUNS,
+}, async () => {
   const cluster = await startedCluster({ nodes: 3, replicas: 1, distanceMs: 10 });
   const members = times(3_000, (i) => `member ${i}`);
   // Each turns the order round.

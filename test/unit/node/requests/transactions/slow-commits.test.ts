@@ -9,7 +9,6 @@ import { listOf } from "../../../../../src/core/lists.js";
 import { Latches } from "../../../../../src/node/latches/latches.js";
 import { CommitPace } from "../../../../../src/node/requests/transactions/commit-pace.js";
 import { TransactionCommits } from "../../../../../src/node/requests/transactions/transaction-commits.js";
-import { IN_SHORT_RUNS } from "../../../../support/long-tests.js";
 import { outcomeOf, pass, startedCluster } from "../../scenario.js";
 
 const PATIENCE_MS = 60_000;
@@ -82,23 +81,19 @@ for (const [what, options, diskMs, clients] of [
     [getMany, getMany, setOne, setOne],
   ],
 ] as const) {
-  test(`${what} queue up on the same keys, and none fails`, { skip: IN_SHORT_RUNS }, async () => {
+  test(`${what} queue up on the same keys, and none fails`, async () => {
     const { meanMs, errors } = await contend(options, diskMs, clients);
     assert.deepEqual(errors, []);
     assert(meanMs < 1_000, `${meanMs} ms of simulated time in the mean`);
   });
 }
 
-test("scripts of three nodes whose disks take up to 250 ms take turns with those that list their keys in a loop", {
-  skip: IN_SHORT_RUNS,
-}, async () => {
+test("scripts of three nodes whose disks take up to 250 ms take turns with those that list their keys in a loop", async () => {
   const { errors } = await contend({}, 250, [transfer, listAll]);
   assert.deepEqual(errors, []);
 });
 
-test("a round that has its latch waits for none of the same name when its read has to lock", {
-  skip: IN_SHORT_RUNS,
-}, async (t) => {
+test("a round that has its latch waits for none of the same name when its read has to lock", async (t) => {
   const latches = t.mock.method(Latches.prototype, "acquire").mock;
   const reads = t.mock.method(TransactionCommits.prototype, "readLocked").mock;
   const { errors } = await contend({ nodes: 5, distanceMs: 40 }, 0, [transfer, readAll, setOne, setOne]);

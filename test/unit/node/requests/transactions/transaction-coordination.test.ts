@@ -95,7 +95,9 @@ test("who meets the lock of a coordinator that has died waits for a moment, and 
   }
 });
 
-test("who meets the lock of a coordinator that has fallen silent is not refused either", async () => {
+test("who meets the lock of a coordinator that has fallen silent is not refused either", {
+  skip: IN_SHORT_RUNS,
+}, async () => {
   for (let seed = 1; seed <= 8; seed += 1) {
     const cluster = await startedCluster({ seed, requestTimeoutMs: 2_500 });
     const [coordinator, other] = cluster.nodes;
@@ -176,7 +178,9 @@ test("a commit that one partition has not heard of is remembered through crashes
   assert(remembered > 0, "no commit was unconfirmed when it mattered");
 });
 
-test("a coordinator that sleeps while its transaction is given up does not do half of it when it wakes", async () => {
+test("a coordinator that sleeps while its transaction is given up does not do half of it when it wakes", {
+  skip: IN_SHORT_RUNS,
+}, async () => {
   for (let seed = 1; seed <= 5; seed += 1) {
     const { cluster, nodes, a, b } = await startedApart(seed, 20_000);
     const [coordinator, second, third] = nodes;

@@ -16,6 +16,7 @@ import {
   type CompressionMode,
 } from "../../../../../src/node/requests/writes/batch-compression.js";
 import { newBatch } from "../../../../../src/node/requests/writes/write-batch.js";
+import { IN_SHORT_RUNS } from "../../../../support/long-tests.js";
 import { replies } from "../../connections.js";
 import { runLogVersion } from "../../first-release.js";
 import { ask, pass, startedCluster } from "../../scenario.js";
@@ -93,7 +94,9 @@ test("commands keep their order around it", async () => {
   assert((cluster.nodes[0].node?.compressionSavedBytes ?? 0) > 15 * LARGE.length);
 });
 
-test("by default that is so from when a line is found narrow until half a minute after", async () => {
+test("by default that is so from when a line is found narrow until half a minute after", {
+  skip: IN_SHORT_RUNS,
+}, async () => {
   const cluster = await clusterWith("auto");
   assert.deepEqual(await areCompressed(cluster), NONE);
   setBandwidth(cluster, NARROW_BYTES_A_MS);
