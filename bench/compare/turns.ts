@@ -97,6 +97,12 @@ const LOADS: readonly Load[] = [
     run: (client, count) => sendAll(count, (i) => client.getBuffer(`${i}`)),
   },
   { name: "# pipelined `SET`s of 1 MiB", count: 100, run: setMegabytes },
+  {
+    name: "# pipelined `GETEX`s of 1 MiB",
+    count: 100,
+    prepare: setMegabytes,
+    run: (client, count) => sendAll(count, (i) => client.getexBuffer(`${i}`, "EX", 3_600)),
+  },
   ...["GET", "DUMP"].map(
     (command): Load => ({
       name: `# \`${command}\`s of 1 MiB in one \`MULTI\``,

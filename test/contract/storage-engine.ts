@@ -10,6 +10,7 @@ import { groupId } from "../../src/core/ids.js";
 import type { GroupSnapshot, GroupStore, StorageEngine } from "../../src/ports/storage-engine.js";
 import { appliedState, contentOf, storedValue, TABLE_NAMES, valueText } from "../support/engine-model.js";
 import { makeTempDir } from "../support/temp-dir.js";
+import { largeStatesContract } from "./storage-engine-large-states.js";
 import { storageEngineModelContract } from "./storage-engine-model.js";
 import { newGroupsContract } from "./storage-engine-new-groups.js";
 import { diskRoomContract } from "./storage-engine-room.js";
@@ -58,6 +59,7 @@ const keysOf = (range: Iterable<[string, unknown]>): string[] => [...range].map(
 
 export function storageEngineContract(name: string, open: OpenEngine): void {
   describe(`storage engine ${name}: entries`, () => entriesContract(open));
+  describe(`storage engine ${name}: large states`, () => largeStatesContract(open));
   describe(`storage engine ${name}: splices`, () => spliceContract(open));
   describe(`storage engine ${name}: ranges`, () => rangesContract(open));
   describe(`storage engine ${name}: checkpoints`, () => checkpointsContract(open));

@@ -284,7 +284,9 @@ export class PartitionMachine {
       writer.u8(isSplit ? 1 : 0);
     }
     if (isSplit) this.split.encode(writer);
-    return { index: this.#appliedIndex, term: this.#appliedTerm, state: writer.toBytes() };
+    // No copy: with unacknowledged replies it may have megabytes.
+    const state = writer.bytes.subarray(0, writer.length);
+    return { index: this.#appliedIndex, term: this.#appliedTerm, state };
   }
 
   restore(applied: AppliedState): void {

@@ -126,7 +126,7 @@ class LmdbEngine implements StorageEngine, GroupHost<LmdbGroupStore> {
     this.#logger = options.logger;
     this.#reader = reader;
     this.#writer = writer;
-    this.#saver = new GroupSaver({ reader, writer, newTree: () => this.#newTree() });
+    this.#saver = new GroupSaver({ clock: options.clock, reader, writer, newTree: () => this.#newTree() });
     this.#chunkCommits = new ChunkCommits(writer, options.clock);
     const loading = { ...options, watch: reader.watch, threads: new PreloadThreads(options.path) };
     this.#ranges = new RangeLoader(loading);

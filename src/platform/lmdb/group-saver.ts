@@ -7,6 +7,8 @@
  * fails, the newest commit may hold a part of the job: what counts keys or copies trees reads the commit before it.
  */
 import { copyBytes } from "../../core/bytes.js";
+import type { Clock } from "../../ports/clock.js";
+import { captureGroups, STATE_BYTES_A_TURN } from "../../storage/capture-groups.js";
 import type { HeldRead } from "./binding.js";
 import type { FrozenGroup, LmdbGroupStore } from "./group-store.js";
 import { encodeGroupRecord, type TreeState } from "./layout.js";
@@ -18,6 +20,7 @@ import type { Writer } from "./writer.js";
 const PAGES_A_JOB = 4096;
 
 export interface GroupSaverParts {
+  readonly clock: Clock;
   readonly reader: Reader;
   readonly writer: Writer;
   readonly newTree: () => TreeState;
@@ -49,7 +52,7 @@ export class GroupSaver {
     { isGentle = false, overMs = 0 }: SaveOptions,
   ): Promise<number[]> {
     this.#parts.writer.throwIfFailed();
-    const frozen = [...stores].flatMap((store) => store.freeze() ?? []);
+    const frozen = await captureGroups(this.#parts.clock, stores, (store) => store.freeze());
     const pageMs = overMs / Math.max(1, pagesOf(frozen));
     const discarded: number[] = [];
     for (const batch of batches(frozen)) {
@@ -130,18 +133,19 @@ export class GroupSaver {
 
 const pagesOf = (groups: readonly FrozenGroup[]): number => groups.reduce((sum, { pages }) => sum + pages, 0);
 
-/** Splits groups into jobs. */
+/** Splits groups into jobs. The states of one job are copied in one turn. */
 function* batches(groups: readonly FrozenGroup[]): Generator<FrozenGroup[]> {
   let batch: FrozenGroup[] = [];
-  let pages = 0;
+  let [pages, stateBytes] = [0, 0];
   for (const group of groups) {
-    if (batch.length > 0 && pages + group.pages > PAGES_A_JOB) {
+    if (batch.length > 0 && (pages + group.pages > PAGES_A_JOB || stateBytes >= STATE_BYTES_A_TURN)) {
       yield batch;
       batch = [];
-      pages = 0;
+      [pages, stateBytes] = [0, 0];
     }
     batch.push(group);
     pages += group.pages;
+    stateBytes += group.applied.state.length;
   }
   if (batch.length > 0) yield batch;
 }

@@ -20,6 +20,7 @@ import type {
   GroupStore,
   StorageEngine,
 } from "../../ports/storage-engine.js";
+import { captureGroups } from "../capture-groups.js";
 import { EngineGroup, type GroupHost } from "../engine-group.js";
 import { Exclusive } from "../exclusive.js";
 import { sizeOfGroups } from "../group-sizes.js";
@@ -175,17 +176,19 @@ class MemoryEngine implements StorageEngine, GroupHost<MemoryGroup> {
 
   async #checkpoint(): Promise<void> {
     this.#memory.writtenBytes = 0;
-    const changed: { group: MemoryGroup; snapshot: MemorySnapshot; writes: number }[] = [];
-    for (const group of this.#groups.values()) {
-      const writes = group.writes;
+    const changed = await captureGroups(this.#clock, this.#groups.values(), (group) => {
+      const { writes } = group;
       const snapshot = new MemorySnapshot(this.#memory, this.#clock, group);
-      if (writes === group.savedWrites && group.isDurable(snapshot.applied)) snapshot.release();
-      else changed.push({ group, snapshot, writes });
-    }
+      const { applied } = snapshot;
+      if (writes !== group.savedWrites || !group.isDurable(applied))
+        return { group, snapshot, applied, writes };
+      snapshot.release();
+      return undefined;
+    });
     try {
-      for (const { group, snapshot, writes } of changed) {
-        await this.#files.save(group.group, snapshot.applied, snapshot.chunks);
-        group.setDurable(snapshot.applied);
+      for (const { group, snapshot, applied, writes } of changed) {
+        await this.#files.save(group.group, applied, snapshot.chunks);
+        group.setDurable(applied);
         group.savedWrites = writes;
         snapshot.release();
       }

@@ -123,7 +123,11 @@ export class PartitionWriter {
     this.#closed = new ClosedSessions(group, host);
     this.#places = places ?? new WritePlaces();
     this.#hasPlaces = places !== undefined;
-    this.#weights = new WriteWeights(this.#places, () => host.replica(group)?.readable?.view);
+    this.#weights = new WriteWeights(
+      this.#places,
+      () => host.replica(group)?.readable?.view,
+      (level) => this.#budgetOf(level) !== undefined,
+    );
   }
 
   /** Commands not answered yet. */
@@ -149,7 +153,7 @@ export class PartitionWriter {
       answer(sink, context, "write", refusal);
       return;
     }
-    const weight = this.#weights.weigh(opcode, args);
+    const weight = this.#weights.weigh(opcode, args, level);
     this.#makeRoom(sizeBytes, weight, level);
     this.#add(opcode, args, weight, new Command(sink, context));
     context?.order?.noteWrite(this.group, this.#places.given);
@@ -400,9 +404,13 @@ export class PartitionWriter {
     else this.#places.onApplied(batch.first + batch.count - 1);
   }
 
-  /** Not at level `all`: that answer may wait for a replica that is down, and other batches must not. */
+  /** None at level `all`: that answer may wait for a replica that is down, and other batches must not. */
+  #budgetOf(level: BatchLevel): number | undefined {
+    return level === "all" ? undefined : this.#host.batchBudgetBytes;
+  }
+
   #giveBudget({ level, data }: Batch): void {
-    const budgetBytes = level === "all" ? undefined : this.#host.batchBudgetBytes;
+    const budgetBytes = this.#budgetOf(level);
     if (budgetBytes === undefined) this.#widenWindow();
     else budgetBatch(data, budgetBytes);
   }

@@ -9,8 +9,10 @@ import { isSlowToEncode } from "../../partition/sessions.js";
 /** So few are not worth an entry of the log. */
 const KEPT_BYTES_MAX = 4 * 1024;
 const ITEM_BYTES = 8;
-/** The next write is waited for so long. Not behind a long list: checkpoints wait for its acknowledgement. */
+/** The next write is waited for so long. */
 const QUIET_MS = 5_000;
+/** Not behind so much, which each checkpoint would save, nor behind a long list, for which checkpoints wait. */
+const QUIET_BYTES_MAX = 256 * 1024;
 
 export class UnacknowledgedReplies {
   readonly #ofBatches: (readonly Reply[])[] = [];
@@ -26,8 +28,12 @@ export class UnacknowledgedReplies {
 
   /** Whether an empty batch is to leave, when none has for so long. */
   needBatch(idleMs: number): boolean {
-    const isDue = idleMs >= QUIET_MS || this.#ofBatches.some((replies) => replies.some(isSlowToEncode));
-    return isDue && this.#ofBatches.length > 0 && this.takeLarge();
+    return this.#ofBatches.length > 0 && (idleMs >= QUIET_MS || this.#areUrgent()) && this.takeLarge();
+  }
+
+  #areUrgent(): boolean {
+    if (this.#ofBatches.some((replies) => replies.some(isSlowToEncode))) return true;
+    return valueBytesOf(this.#ofBatches) > QUIET_BYTES_MAX;
   }
 
   /** Whether they are worth an empty batch. True once at most for the same replies. */

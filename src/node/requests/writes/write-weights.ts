@@ -7,9 +7,10 @@ import { weightOfArguments } from "../../../commands/stepwise.js";
 import { COMMANDS } from "../../../commands/table.js";
 import type { Args, CommandSpec, WeighedView } from "../../../commands/types.js";
 import { BATCH_WEIGHT_MAX, goesByData, guessWeight, isBundle, weightOn } from "../../../commands/weight.js";
+import type { BatchLevel } from "../../partition/batch.js";
 import { ONCE, unwrapped } from "../../partition/node-commands.js";
 import { RESTORE_PUT } from "../../partition/restore-command.js";
-import { RewrittenValues } from "./rewritten-values.js";
+import { type HasBudget, RewrittenValues } from "./rewritten-values.js";
 import type { WritePlaces } from "./write-places.js";
 
 /** An entry rewrites about 2 MiB. */
@@ -26,10 +27,14 @@ export class WriteWeights {
   #lastLong = 0;
 
   /** `localView`: undefined when there is no replica here that can be read. */
-  constructor(places: Pick<WritePlaces, "given" | "isSettled">, localView: () => WeighedView | undefined) {
+  constructor(
+    places: Pick<WritePlaces, "given" | "isSettled">,
+    localView: () => WeighedView | undefined,
+    hasBudget: HasBudget,
+  ) {
     this.#places = places;
     this.#localView = localView;
-    this.#rewritten = new RewrittenValues(places, localView);
+    this.#rewritten = new RewrittenValues(places, localView, hasBudget);
   }
 
   /** The latest write that is heavy by its arguments alone, whatever the data is. */
@@ -38,20 +43,20 @@ export class WriteWeights {
   }
 
   /** Of the write that is given its place next. */
-  weigh(opcode: number, asked: Args): number {
+  weigh(opcode: number, asked: Args, level: BatchLevel): number {
     if (opcode === RESTORE_PUT.opcode) return BATCH_WEIGHT_MAX;
-    if (opcode !== ONCE.opcode) return this.#weighCommand(COMMANDS.byOpcode(opcode), asked);
+    if (opcode !== ONCE.opcode) return this.#weighCommand(COMMANDS.byOpcode(opcode), asked, level);
     const { spec, args } = unwrapped(asked);
-    return this.#weighCommand(spec, args);
+    return this.#weighCommand(spec, args, level);
   }
 
-  #weighCommand(spec: CommandSpec | undefined, args: Args): number {
+  #weighCommand(spec: CommandSpec | undefined, args: Args, level: BatchLevel): number {
     if (spec === undefined) return args.count;
     if (isLong(spec, args)) this.#lastLong = this.#places.given + 1;
     if (goesByData(spec)) return this.#weighOnData(spec, args);
     const weight = weightOfArguments(spec, args);
     if (spec.group === "sorted-set") return SORTED_SET_TREES * weight;
-    return weight + Math.floor(this.#rewritten.sizeOf(spec, args) / REWRITTEN_BYTES_A_WEIGHT);
+    return weight + Math.floor(this.#rewritten.sizeOf(spec, args, level) / REWRITTEN_BYTES_A_WEIGHT);
   }
 
   #weighOnData(spec: CommandSpec, args: Args): number {

@@ -51,17 +51,24 @@ export class LongReply {
   readonly #sections = new Queue<Section>();
   readonly #behind: Bytes[] = [];
   /** What is not written yet takes about so much. */
-  leftBytes: number;
+  leftBytes = 0;
 
-  private constructor(reply: Reply, protocol: Protocol) {
+  private constructor(protocol: Protocol) {
     this.#protocol = protocol;
-    this.leftBytes = estimateReplyBytes(reply);
-    this.#add(reply);
   }
 
   /** Undefined when the reply can be written at once. */
   static of(reply: Reply, protocol: Protocol): LongReply | undefined {
-    return isSentInParts(reply) ? new LongReply(reply, protocol) : undefined;
+    if (!isSentInParts(reply)) return undefined;
+    const long = new LongReply(protocol);
+    long.leftBytes = estimateReplyBytes(reply);
+    long.#add(reply);
+    return long;
+  }
+
+  /** One whose last part is empty: what follows it waits for another turn. */
+  static written(): LongReply {
+    return new LongReply(2);
   }
 
   #add(reply: Reply): void {

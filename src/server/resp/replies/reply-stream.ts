@@ -45,6 +45,9 @@ type StreamHost = Pick<
   "clock" | "copies" | "limits" | "onSent" | "outputBudget" | "requests" | "writers"
 >;
 
+/** Held replies are written in one turn until so much is unflushed. All that a pipeline has may wait for one late answer. */
+const RELEASED_BYTES_MAX = 2 * OUTPUT_BYTES_PAUSE;
+
 export class ReplyStream implements ReplyQueue {
   readonly #host: StreamHost;
   readonly #recipient: Recipient;
@@ -187,12 +190,16 @@ export class ReplyStream implements ReplyQueue {
     this.#releaseHeld(writer);
   }
 
-  /** The reply to the oldest is written: those held behind it follow. */
+  /** The reply to the oldest is written: those held behind it follow, over several turns where they are large. */
   #releaseHeld(writer: RespWriter): void {
     const before = this.#pending.count;
     let next = this.#pending.shift();
     for (; next?.isHeld === true && next.long === undefined; next = this.#pending.shift()) {
       this.#heldBytes -= next.release(writer);
+      if (writer.length < RELEASED_BYTES_MAX || next.next?.isHeld !== true) continue;
+      // It stays at the head, as a long reply of which nothing is left.
+      next.long = LongReply.written();
+      break;
     }
     this.#gathered.add(before - this.#pending.count);
     if (next?.long !== undefined) this.#beginLong(next.long);
@@ -262,6 +269,7 @@ export class ReplyStream implements ReplyQueue {
     const part = new Part();
     for (let long = this.#long; long !== undefined && !part.isFull; long = this.#long) {
       const writer = this.#writer();
+      if (writer.length >= RELEASED_BYTES_MAX) return;
       const before = long.leftBytes;
       const isLast = long.writePart(writer, part);
       this.#heldBytes -= before - long.leftBytes;

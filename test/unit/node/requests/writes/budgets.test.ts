@@ -88,8 +88,9 @@ describe("an origin", () => {
     }
   });
 
-  it("acknowledges a long list at once, and other large replies when no write has followed for 5 s", () => {
-    for (const reply of [new LongList(10_000, 0, () => 1), LARGE_REPLY]) {
+  it("acknowledges a long list or a megabyte at once, and other large replies when no write has followed for 5 s", () => {
+    const megabyte = new Slice(allocBytes(1_000_000), 0, 1_000_000);
+    for (const reply of [new LongList(10_000, 0, () => 1), megabyte, LARGE_REPLY]) {
       const host = newHost();
       host.send("a");
       host.writer.onResult({ session: 1, sequence: 1, status: "applied", replies: [reply] });
@@ -211,6 +212,34 @@ describe("clients", () => {
       await pass(cluster, 6_000);
       const machine = mock.calls.find(({ result }) => result?.status === "stopped")?.this;
       assert.ok(machine instanceof PartitionMachine && machine.capture().state.length < 1_000);
+    });
+  }
+
+  for (const [name, ...rest] of [["GETEX", "EX", "100"], ["GETDEL"], ["GETSET", "v"]]) {
+    it(`take 22 MB at once by ${name}: replicas never keep much more than one budget of replies`, async (t) => {
+      const cluster = await startedCluster({ replicas: 1, partitions: 1 });
+      const node = nodeOf(cluster, true);
+      await pass(cluster, VERSIONS_TOLD_MS);
+      for (let i = 0; i < COUNT; i += 1)
+        await ask(cluster, cluster.nodes[node], ["SET", `${i}`, `${i}${LARGE}`]);
+      const { mock } = t.mock.method(PartitionMachine.prototype, "apply");
+      const taken = pipeline(
+        cluster,
+        node,
+        listOf(COUNT, (i) => [name, `${i}`, ...rest]),
+      );
+      let stateBytesMax = 0;
+      await until(cluster, "all are answered", () => {
+        const machine = mock.calls.findLast(({ result }) => result?.replies[0] instanceof Slice)?.this;
+        if (machine instanceof PartitionMachine)
+          stateBytesMax = Math.max(stateBytesMax, machine.capture().state.length);
+        return taken.length === COUNT;
+      });
+      assert.deepEqual(
+        taken.map((value) => String(value).replace(LARGE, "")),
+        listOf(COUNT, String),
+      );
+      assert.ok(stateBytesMax > LARGE.length && stateBytesMax < 5 * 1024 * 1024, `${stateBytesMax} bytes`);
     });
   }
 });

@@ -90,3 +90,33 @@ test("where replies have piled up, all further ones had better wait, but for the
   socket.writableLength = 0;
   assert.deepEqual(areBehind(), [false, true, false]);
 });
+
+test("megabytes that have waited for one late answer are written over several turns, as the client takes them", () => {
+  const { stream, kept, socket, clock } = openUnread(new WriterPool(), false);
+  const values = Array.from({ length: 100 }, (_, i) => `${i}`.padEnd(LARGE_BYTES, "v"));
+  const places = values.map(() => stream.reserve(2));
+  for (let i = values.length - 1; i >= 0; i -= 1) places[i].onReply(values[i]);
+  stream.push(latin1ToBytes(">1\r\n+news\r\n"));
+  socket.writableLength = 10 * 1024 * 1024;
+  stream.send();
+  clock.advance(1);
+  assert.deepEqual(
+    [stream.unflushedBytes, stream.pendingCount],
+    [0, 80],
+    "nothing follows while the socket is full",
+  );
+  socket.writableLength = 1;
+  for (let turn = 0; turn < 10; turn += 1) {
+    stream.send();
+    clock.advance(1);
+  }
+  assert.deepEqual(
+    kept.map(({ length }) => Math.round(length / LARGE_BYTES)),
+    [21, 21, 21, 21, 16],
+  );
+  const expected = values
+    .map((value) => `$${LARGE_BYTES}\r\n${value}\r\n`)
+    .toSpliced(21, 0, ">1\r\n+news\r\n");
+  assert.ok(concatBytes(kept).latin1Slice() === expected.join(""));
+  assert.deepEqual([stream.pendingCount, stream.unsentBytes], [0, 1]);
+});
