@@ -10,8 +10,11 @@ import { TurnSlices } from "./turn-slices.js";
 /** Once applied states have so much together, the next is encoded or copied in another turn. */
 export const STATE_BYTES_A_TURN = 1024 * 1024;
 
-/** What `capture` returns for the groups that there are now, without those for which it is undefined. */
-export async function captureGroups<Group, Captured extends { readonly applied: AppliedState }>(
+/** What `capture` returns for the groups that there are now: undefined for one that is as it is on disk, whose state it has encoded all the same. */
+export async function captureGroups<
+  Group extends { readonly durable: AppliedState | undefined },
+  Captured extends { readonly applied: AppliedState },
+>(
   clock: Clock,
   groups: Iterable<Group>,
   capture: (group: Group) => Captured | undefined,
@@ -21,9 +24,8 @@ export async function captureGroups<Group, Captured extends { readonly applied: 
   let stateBytes = 0;
   for (const group of Array.from(groups)) {
     const captured = capture(group);
-    if (captured === undefined) continue;
-    all.push(captured);
-    stateBytes += captured.applied.state.length;
+    if (captured !== undefined) all.push(captured);
+    stateBytes += (captured?.applied ?? group.durable)?.state.length ?? 0;
     if (stateBytes < STATE_BYTES_A_TURN) continue;
     stateBytes = 0;
     await slices.pause();

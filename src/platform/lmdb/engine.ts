@@ -178,6 +178,7 @@ class LmdbEngine implements StorageEngine, GroupHost<LmdbGroupStore> {
   }
 
   uncheckpointedBytes(): number {
+    if (this.#saver.isFreezing) return 0;
     let sizeBytes = 0;
     for (const { tables } of this.#stores.values()) {
       for (const table of tables) sizeBytes += table.activeBytes;

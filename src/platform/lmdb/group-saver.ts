@@ -36,6 +36,8 @@ type Pace = Pick<CommitMessage, "isGentle" | "slicedOverMs">;
 
 export class GroupSaver {
   maySlice = false;
+  /** A checkpoint has begun, and has yet to set the writes of some groups aside. */
+  isFreezing = false;
   readonly #parts: GroupSaverParts;
   /** The commit before the job that is under way, or has failed. */
   #before: HeldRead | undefined;
@@ -52,7 +54,9 @@ export class GroupSaver {
     { isGentle = false, overMs = 0 }: SaveOptions,
   ): Promise<number[]> {
     this.#parts.writer.throwIfFailed();
+    this.isFreezing = true;
     const frozen = await captureGroups(this.#parts.clock, stores, (store) => store.freeze());
+    this.isFreezing = false;
     const pageMs = overMs / Math.max(1, pagesOf(frozen));
     const discarded: number[] = [];
     for (const batch of batches(frozen)) {

@@ -1,7 +1,7 @@
 /**
  * The memory engine: groups in tries (see trie.ts), all in one arena; on disk only as snapshot files.
  *
- * A checkpoint takes the root of every table of every changed group in one moment, then writes a file a group
+ * A checkpoint takes the root of every table of a changed group in one moment, then writes a file a group
  * while writes go on. It rewrites the whole group each time: how often is the host's decision, and the log
  * carries what comes between.
  */

@@ -26,6 +26,7 @@ export class BatchBuilder {
   readonly #encoded = new ByteWriter(16 * 1024);
   #commands: Command[] = [];
   #weight = 0;
+  #replyBytes = 0;
   #level: BatchLevel = "majority";
   #deadlineMs = 0;
 
@@ -60,13 +61,20 @@ export class BatchBuilder {
     this.#weight += weight;
   }
 
+  /** Of the write that was added last. */
+  expectReply(sizeBytes: number): void {
+    this.#replyBytes += sizeBytes;
+  }
+
   /** All that have gathered. `last`: which of the writes to the partition the last of them is. */
   cut(last: number): Batch {
     const commands = this.#commands;
+    const replyBytes = this.#replyBytes;
     const data = makeBatch(this.#level, this.#encoded.bytes, 0, this.sizeBytes);
     this.#encoded.clear();
     this.#commands = [];
     this.#weight = 0;
+    this.#replyBytes = 0;
     const count = commands.length;
     return newBatch({
       first: last - count + 1,
@@ -74,6 +82,7 @@ export class BatchBuilder {
       data,
       level: this.#level,
       commands,
+      replyBytes,
       deadlineMs: this.#deadlineMs,
     });
   }

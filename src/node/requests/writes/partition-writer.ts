@@ -25,6 +25,7 @@ import { type Refusal, refusalError } from "../../protocol/refusal.js";
 import type { MovedCommand } from "../moved-commands.js";
 import { RequestClock } from "../request-clock.js";
 import { BatchBuilder, refusalOfSize } from "./batch-builder.js";
+import { awaitsLargeReplies, BatchWindow } from "./batch-window.js";
 import { ClosedSessions } from "./closed-sessions.js";
 import { LockPause } from "./lock-pause.js";
 import { answerOverdue, markOverdue, unconfirmed } from "./overdue-writes.js";
@@ -56,8 +57,6 @@ interface LoggedCommand {
 
 const NOBODY: readonly Command[] = [];
 
-/** Batches under way to one partition. */
-const WINDOW_MAX = 64;
 /** Commands under way and waiting for a place in the window. */
 const WAITING_BYTES_MAX = 64 * 1024 * 1024;
 /** An answer that is so late is not waited for, even if nothing seems to have gone wrong. */
@@ -87,8 +86,7 @@ export class PartitionWriter {
   /** Under way, in order of their numbers. */
   #inFlight: Batch[] = [];
   #inFlightBytes = 0;
-  /** Those behind a batch that stops are logged in vain. So it is 1 after a stop, and grows slowly. */
-  #window = WINDOW_MAX;
+  readonly #window = new BatchWindow();
   /** Applied, not answered yet, in sessions that were closed after them. */
   #lingering: Batch[] = [];
   #session = 0;
@@ -123,11 +121,7 @@ export class PartitionWriter {
     this.#closed = new ClosedSessions(group, host);
     this.#places = places ?? new WritePlaces();
     this.#hasPlaces = places !== undefined;
-    this.#weights = new WriteWeights(
-      this.#places,
-      () => host.replica(group)?.readable?.view,
-      (level) => this.#budgetOf(level) !== undefined,
-    );
+    this.#weights = new WriteWeights(this.#places, () => host.replica(group)?.readable?.view);
   }
 
   /** Commands not answered yet. */
@@ -153,9 +147,10 @@ export class PartitionWriter {
       answer(sink, context, "write", refusal);
       return;
     }
-    const weight = this.#weights.weigh(opcode, args, level);
+    const weight = this.#weights.weigh(opcode, args);
     this.#makeRoom(sizeBytes, weight, level);
     this.#add(opcode, args, weight, new Command(sink, context));
+    this.#building.expectReply(this.#weights.replyBytes);
     context?.order?.noteWrite(this.group, this.#places.given);
     if (this.#building.isFull) this.#cutBatch();
   }
@@ -201,13 +196,13 @@ export class PartitionWriter {
 
   /** At the end of a turn: cuts what has gathered and sends what the window has room for. */
   flush(): void {
-    if (this.#inFlight.length >= this.#window || this.#isLeaving) return;
+    if (!this.#window.hasRoom(this.#inFlight) || this.#isLeaving) return;
     this.#cutBatch();
     const nowMs = this.#host.monotonicMs();
     if (this.#lockPause.lastsAt(nowMs)) return;
     // A session that is used up ends before the next begins.
     if (this.#lastSequence >= SEQUENCE_MAX && this.#inFlight.length > 0) return;
-    while (this.#inFlight.length < this.#window) {
+    while (this.#window.hasRoom(this.#inFlight)) {
       const batch = this.#cut.takeNext();
       if (batch === undefined) return;
       this.#number(batch, nowMs);
@@ -303,6 +298,7 @@ export class PartitionWriter {
     }
     const { commands } = batch;
     requirePossible(result, batch, this.#inFlight);
+    if (awaitsLargeReplies(this.#inFlight)) this.requestClock.noteBusy();
     batch.isDone = true;
     if (this.#host.replica(this.group) === undefined)
       this.#host.laggingReplicas.noteWrittenElsewhere(this.group);
@@ -312,7 +308,7 @@ export class PartitionWriter {
       this.#goOnAfter(batch, result.replies.length, refusal);
     } else {
       this.#lockPause.onProgress();
-      this.#widenWindow();
+      this.#window.widen();
       this.#shiftDone();
     }
     // It may stay in line behind one that is not done, but nobody waits for it any more.
@@ -404,19 +400,11 @@ export class PartitionWriter {
     else this.#places.onApplied(batch.first + batch.count - 1);
   }
 
-  /** None at level `all`: that answer may wait for a replica that is down, and other batches must not. */
-  #budgetOf(level: BatchLevel): number | undefined {
-    return level === "all" ? undefined : this.#host.batchBudgetBytes;
-  }
-
+  /** Not at level `all`: that answer may wait for a replica that is down, and other batches must not. */
   #giveBudget({ level, data }: Batch): void {
-    const budgetBytes = this.#budgetOf(level);
-    if (budgetBytes === undefined) this.#widenWindow();
+    const budgetBytes = level === "all" ? undefined : this.#host.batchBudgetBytes;
+    if (budgetBytes === undefined) this.#window.widen();
     else budgetBatch(data, budgetBytes);
-  }
-
-  #widenWindow(): void {
-    this.#window = Math.min(this.#window + 1, WINDOW_MAX);
   }
 
   #openSession(): void {
@@ -534,7 +522,7 @@ export class PartitionWriter {
 
   #slowDown(rest: Batch): void {
     rest.refusal = "overloaded";
-    this.#window = 1;
+    this.#window.narrow();
     this.requestClock.noteBusy();
   }
 

@@ -6,7 +6,6 @@
 import type { Args, CommandSpec, WeighedView } from "../../../commands/types.js";
 import { rewrites } from "../../../commands/weight.js";
 import type { Key } from "../../../core/bytes.js";
-import type { BatchLevel } from "../../partition/batch.js";
 import type { WritePlaces } from "./write-places.js";
 
 /** Without a replica here. */
@@ -19,19 +18,10 @@ const SKIPPED_LOOKS = 6;
 const GROWTH_BYTES_MIN = 128;
 /** Edits other than `APPEND` may replace as much as they bring. Where they do not, an entry still stays within its limit. */
 const EDIT_GROWTH = 1 / 16;
-/**
- * These answer the value, so they are left to their batch's budget, after which one batch is under way. Cut up by weight they
- * would all leave at once, and every replica would keep and save all their replies.
- */
-const ANSWERING: ReadonlySet<string> = new Set(["GETEX", "GETDEL", "GETSET"]);
-
-/** Whether batches of that level have a budget now. */
-export type HasBudget = (level: BatchLevel) => boolean;
 
 export class RewrittenValues {
   readonly #places: Pick<WritePlaces, "given" | "isSettled">;
   readonly #localView: () => WeighedView | undefined;
-  readonly #hasBudget: HasBudget;
   /** What writes bring to their keys: those up to `#olderUpTo`, and those since. */
   #older = new Map<Key, number>();
   #newer = new Map<Key, number>();
@@ -40,19 +30,14 @@ export class RewrittenValues {
   #storedBytes = 0;
   #looksToSkip = 0;
 
-  constructor(
-    places: Pick<WritePlaces, "given" | "isSettled">,
-    localView: () => WeighedView | undefined,
-    hasBudget: HasBudget,
-  ) {
+  constructor(places: Pick<WritePlaces, "given" | "isSettled">, localView: () => WeighedView | undefined) {
     this.#places = places;
     this.#localView = localView;
-    this.#hasBudget = hasBudget;
   }
 
-  /** For the write that is given its place next; 0 when it costs no more than its arguments show, or is left to the budget. */
-  sizeOf(spec: CommandSpec, args: Args, level: BatchLevel): number {
-    const isRewrite = rewrites(spec, args) && !(ANSWERING.has(spec.name) && this.#hasBudget(level));
+  /** For the write that is given its place next; 0 when it costs no more than its arguments show. */
+  sizeOf(spec: CommandSpec, args: Args): number {
+    const isRewrite = rewrites(spec, args);
     if (spec.keys.first !== 1 || (!isRewrite && args.bytesUsed < LARGE_BYTES)) return 0;
     this.#forgetApplied();
     const key = args.key(1);

@@ -47,6 +47,8 @@ export interface Batch {
   readonly count: number;
   /** What it takes of the window's bytes. */
   windowBytes: number;
+  /** The stored values that its commands are expected to answer. */
+  readonly replyBytes: number;
   session: number;
   sequence: number;
   data: Bytes;
@@ -72,17 +74,18 @@ export interface Batch {
   isDone: boolean;
 }
 
-type Contents = Pick<Batch, "first" | "count" | "data" | "level" | "commands" | "deadlineMs">;
+type Contents = Pick<Batch, "first" | "count" | "data" | "level" | "commands" | "replyBytes" | "deadlineMs">;
 
 /** Not numbered or sent yet. */
 export function newBatch(
-  { first, count, data, level, commands, deadlineMs }: Contents,
+  { first, count, data, level, commands, replyBytes, deadlineMs }: Contents,
   refusal: Refusal = "unreachable",
 ): Batch {
   return {
     first,
     count,
     windowBytes: 0,
+    replyBytes,
     session: 0,
     sequence: 0,
     data,

@@ -165,7 +165,15 @@ for (const [what, sizeBytes, count] of [
     });
     const data = allocBytes(sizeBytes);
     const isTaken = (): boolean => {
-      const batch = newBatch({ first: 1, count: 1, data, level: "majority", commands: [], deadlineMs: 0 });
+      const batch = newBatch({
+        first: 1,
+        count: 1,
+        data,
+        level: "majority",
+        commands: [],
+        replyBytes: 0,
+        deadlineMs: 0,
+      });
       compression.begin(batch, () => undefined);
       return batch.isCompressing;
     };

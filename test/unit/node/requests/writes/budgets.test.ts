@@ -215,8 +215,30 @@ describe("clients", () => {
     });
   }
 
+  it("wait for more than a request's time while large values come from a far node, and none fails", async () => {
+    const cluster = await startedCluster({ partitions: 1, requestTimeoutMs: 1_000 });
+    await pass(cluster, VERSIONS_TOLD_MS);
+    await ask(cluster, cluster.nodes[0], ["SET", "k", LARGE]);
+    for (const { id } of cluster.nodes.slice(1)) {
+      cluster.world.network.setDistance(cluster.nodes[0].id, id, 100);
+      cluster.world.network.setDistance(id, cluster.nodes[0].id, 100);
+    }
+    const startMs = cluster.world.nowMs;
+    const taken = pipeline(
+      cluster,
+      0,
+      listOf(4 * COUNT, () => ["GETEX", "k"]),
+    );
+    await until(cluster, "all are answered", () => taken.length === 4 * COUNT);
+    assert.deepEqual(
+      taken.filter((value) => value !== LARGE),
+      [],
+    );
+    assert.ok(cluster.world.nowMs - startMs > 1_000);
+  });
+
   for (const [name, ...rest] of [["GETEX", "EX", "100"], ["GETDEL"], ["GETSET", "v"]]) {
-    it(`take 22 MB at once by ${name}: replicas never keep much more than one budget of replies`, async (t) => {
+    it(`take 22 MB at once by ${name}: replicas never keep half of that in replies`, async (t) => {
       const cluster = await startedCluster({ replicas: 1, partitions: 1 });
       const node = nodeOf(cluster, true);
       await pass(cluster, VERSIONS_TOLD_MS);
@@ -239,7 +261,10 @@ describe("clients", () => {
         taken.map((value) => String(value).replace(LARGE, "")),
         listOf(COUNT, String),
       );
-      assert.ok(stateBytesMax > LARGE.length && stateBytesMax < 5 * 1024 * 1024, `${stateBytesMax} bytes`);
+      assert.ok(
+        stateBytesMax > LARGE.length && stateBytesMax < (COUNT * LARGE.length) / 2,
+        `${stateBytesMax} bytes`,
+      );
     });
   }
 });

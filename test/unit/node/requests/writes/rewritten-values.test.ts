@@ -40,28 +40,18 @@ for (const { name, stored, first = ["DEL", "other"], each, last } of PIPELINES) 
 
 test("what was applied no longer counts for a key that always has writes under way", () => {
   const places = { given: 0, isSettled: (write: number) => write <= places.given - 10 };
-  const values = new RewrittenValues(
-    places,
-    () => ({ get: () => undefined }),
-    () => true,
-  );
+  const values = new RewrittenValues(places, () => ({ get: () => undefined }));
   const args = makeArgs(["APPEND", "k", "x".repeat(993)]);
   const sizes = listOf(200, (i) => {
     places.given = i;
-    return values.sizeOf(COMMANDS.byName("APPEND") ?? assert.fail(), args, "majority");
+    return values.sizeOf(COMMANDS.byName("APPEND") ?? assert.fail(), args);
   });
   assert.ok(sizes.slice(10).every((sizeBytes) => sizeBytes >= 10_000 && sizeBytes <= 22_000));
 });
 
 test("a thousand edits of a small document under way do not make it count as a megabyte", () => {
-  const values = new RewrittenValues(
-    { given: 0, isSettled: () => false },
-    () => ({ get: () => undefined }),
-    () => true,
-  );
+  const values = new RewrittenValues({ given: 0, isSettled: () => false }, () => ({ get: () => undefined }));
   const args = makeArgs(["JSON.SET", "k", "$.a", "1".repeat(1_000)]);
-  const sizes = listOf(1_000, () =>
-    values.sizeOf(COMMANDS.byName("JSON.SET") ?? assert.fail(), args, "majority"),
-  );
+  const sizes = listOf(1_000, () => values.sizeOf(COMMANDS.byName("JSON.SET") ?? assert.fail(), args));
   assert.ok(sizes[999] > 32 * 1024 && sizes[999] < 64 * 1024);
 });
