@@ -71,7 +71,7 @@ const CHECKPOINTS: readonly Mutant[] = [
     mistake:
       "A checkpoint is taken of one moment, and carries the applied index of when its file is written.",
     file: "src/storage/memory/engine.ts",
-    text: "await this.#files.save(group.group, snapshot.applied, snapshot.chunks);",
+    text: "await this.#files.save(group.group, applied, snapshot.chunks);",
     replacement: "await this.#files.save(group.group, group.capture(), snapshot.chunks);",
     attack: DISKS,
   },

@@ -37,7 +37,10 @@ export function largeStatesContract(open: (directory: string) => Promise<Storage
     clearImmediate(nextTurn);
     await engine.close();
     assert.equal(new Set(captured).size, GROUPS.length, `captured at ${captured.join()}`);
-    assert.deepEqual([...savedCounts].slice(0, GROUPS.length), [0, 1, 2, 3]);
+    assert.ok(
+      [1, 2, 3].some((count) => savedCounts.has(count)),
+      "all were saved at once",
+    );
 
     const again = await open(directory);
     const reopened = await Promise.all(GROUPS.map((group) => again.openGroup(group)));

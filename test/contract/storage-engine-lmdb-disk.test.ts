@@ -22,9 +22,9 @@ import type { GroupStore, StorageEngine } from "../../src/ports/storage-engine.j
 import { type FullDiskReport, MANY } from "../support/engine-full-disk-child.js";
 import { appliedState, storedValue, valueText } from "../support/engine-model.js";
 import { LogRecorder } from "../support/log-recorder.js";
+import { readAll } from "../support/snapshot-chunks.js";
 import { makeTempDir } from "../support/temp-dir.js";
 import { waitFor } from "../support/wait.js";
-import { readAll } from "./storage-engine.js";
 
 const GROUP = groupId(1);
 

@@ -16,8 +16,8 @@ import { LARGE_BYTES_MIN } from "../../src/platform/lmdb/large-heads.js";
 import { type GroupStore, HEAD_BYTES, type StorageEngine } from "../../src/ports/storage-engine.js";
 import { appliedState, storedValue, valueText } from "../support/engine-model.js";
 import { LogRecorder } from "../support/log-recorder.js";
+import { readAll } from "../support/snapshot-chunks.js";
 import { makeTempDir } from "../support/temp-dir.js";
-import { readAll } from "./storage-engine.js";
 
 async function openEngine(t: TestContext, clock = systemClock()): Promise<StorageEngine> {
   const path = makeTempDir(t);

@@ -10,9 +10,9 @@ import { savedRootsOf } from "../../src/platform/lmdb/savepoint.js";
 import { Writer } from "../../src/platform/lmdb/writer.js";
 import { silentLogger } from "../../src/platform/logger.js";
 import { appliedState, storedValue, valueText } from "../support/engine-model.js";
+import { readAll } from "../support/snapshot-chunks.js";
 import { makeTempDir } from "../support/temp-dir.js";
 import { waitFor } from "../support/wait.js";
-import { readAll } from "./storage-engine.js";
 
 /** Spread, they take longer than a test waits. */
 const KEYS = 60_000;

@@ -7,8 +7,9 @@ import { describe, it, type TestContext } from "node:test";
 import { allocBytes, type Bytes, latin1ToBytes } from "../../src/core/bytes.js";
 import { MinikeyError } from "../../src/core/errors.js";
 import { groupId } from "../../src/core/ids.js";
-import type { GroupSnapshot, GroupStore, StorageEngine } from "../../src/ports/storage-engine.js";
+import type { GroupStore, StorageEngine } from "../../src/ports/storage-engine.js";
 import { appliedState, contentOf, storedValue, TABLE_NAMES, valueText } from "../support/engine-model.js";
+import { readAll } from "../support/snapshot-chunks.js";
 import { makeTempDir } from "../support/temp-dir.js";
 import { largeStatesContract } from "./storage-engine-large-states.js";
 import { storageEngineModelContract } from "./storage-engine-model.js";
@@ -40,15 +41,6 @@ async function openGroup(engine: StorageEngine, group = GROUP, index = { value: 
   const store = await engine.openGroup(group);
   store.onCheckpoint(() => appliedState(index.value));
   return store;
-}
-
-export async function readAll(snapshot: GroupSnapshot, chunkBytes: number): Promise<Bytes[]> {
-  const chunks: Bytes[] = [];
-  for (;;) {
-    const chunk = await snapshot.next(chunkBytes);
-    if (chunk === undefined) return chunks;
-    chunks.push(chunk);
-  }
 }
 
 function putText(store: GroupStore, ...entries: [key: string, value: string][]): void {

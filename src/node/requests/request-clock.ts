@@ -74,7 +74,7 @@ export class RequestClock {
     return this.nowMs() + this.#host.requestTimeoutMs;
   }
 
-  /** A batch has spent its budget or brought large replies, a long write or its long result is under way, or the leader has a backlog. */
+  /** A batch has spent its budget, a long write or its long result is under way, or the leader has a backlog. */
   noteBusy(): void {
     this.nowMs();
     this.#busyUntilMs = this.#readMs + BUSY_MS;

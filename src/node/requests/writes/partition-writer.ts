@@ -25,7 +25,7 @@ import { type Refusal, refusalError } from "../../protocol/refusal.js";
 import type { MovedCommand } from "../moved-commands.js";
 import { RequestClock } from "../request-clock.js";
 import { BatchBuilder, refusalOfSize } from "./batch-builder.js";
-import { awaitsLargeReplies, BatchWindow } from "./batch-window.js";
+import { BatchWindow } from "./batch-window.js";
 import { ClosedSessions } from "./closed-sessions.js";
 import { LockPause } from "./lock-pause.js";
 import { answerOverdue, markOverdue, unconfirmed } from "./overdue-writes.js";
@@ -245,8 +245,9 @@ export class PartitionWriter {
     this.flush();
   }
 
-  /** The partition may well be working off a long write, and no replica here shows that. */
+  /** The partition may well be working off large replies, or a long write that no replica here shows. */
   get #isBusyUnseen(): boolean {
+    if (this.#window.awaitsLargeReplies(this.#inFlight)) return this.#host.hearsMajority(this.group);
     const oldest = this.#inFlight.find(({ commands, uncertain }) => commands.length > 0 && uncertain > 0);
     if (oldest === undefined || oldest.first > this.#weights.lastLong) return false;
     return !this.#host.hasReplica(this.group) && this.#host.hearsMajority(this.group);
@@ -298,7 +299,7 @@ export class PartitionWriter {
     }
     const { commands } = batch;
     requirePossible(result, batch, this.#inFlight);
-    if (awaitsLargeReplies(this.#inFlight)) this.requestClock.noteBusy();
+    this.#window.onReplies(batch, result.replies);
     batch.isDone = true;
     if (this.#host.replica(this.group) === undefined)
       this.#host.laggingReplicas.noteWrittenElsewhere(this.group);
@@ -567,6 +568,8 @@ export class PartitionWriter {
   #refusalOf(batch: Batch): Refusal {
     if (batch.sequence !== 0 || this.#host.isLost(this.group)) return batch.refusal;
     if (this.#lockPause.isBlocked) return "locked";
+    if (this.#window.awaitsLargeReplies(this.#inFlight) && this.#host.hearsMajority(this.group))
+      return "overloaded";
     return this.#inFlight.length > 0 ? this.#inFlight[0].refusal : batch.refusal;
   }
 

@@ -4,6 +4,7 @@ import { describe, it } from "node:test";
 import type { SimCluster } from "../../../../../sim/cluster/cluster.js";
 import { LongList, OK, Slice } from "../../../../../src/commands/reply.js";
 import { allocBytes } from "../../../../../src/core/bytes.js";
+import { MinikeyError } from "../../../../../src/core/errors.js";
 import { listOf } from "../../../../../src/core/lists.js";
 import { PartitionMachine } from "../../../../../src/node/partition/partition-machine.js";
 import { apply, type BatchSpec, newMachine } from "../../partition/partition-fixture.js";
@@ -215,26 +216,34 @@ describe("clients", () => {
     });
   }
 
-  it("wait for more than a request's time while large values come from a far node, and none fails", async () => {
-    const cluster = await startedCluster({ partitions: 1, requestTimeoutMs: 1_000 });
+  /** What so many pipelined `GETEX`s of a large value come to, 200 ms from the other replicas. */
+  async function takeFromAfar(count: number, requestTimeoutMs: number): Promise<Set<unknown>> {
+    const cluster = await startedCluster({ partitions: 1, requestTimeoutMs });
+    const [{ id: near }, ...others] = cluster.nodes;
     await pass(cluster, VERSIONS_TOLD_MS);
     await ask(cluster, cluster.nodes[0], ["SET", "k", LARGE]);
-    for (const { id } of cluster.nodes.slice(1)) {
-      cluster.world.network.setDistance(cluster.nodes[0].id, id, 100);
-      cluster.world.network.setDistance(id, cluster.nodes[0].id, 100);
+    for (const { id } of others) {
+      cluster.world.network.setDistance(near, id, 100);
+      cluster.world.network.setDistance(id, near, 100);
     }
     const startMs = cluster.world.nowMs;
     const taken = pipeline(
       cluster,
       0,
-      listOf(4 * COUNT, () => ["GETEX", "k"]),
+      listOf(count, () => ["GETEX", "k"]),
     );
-    await until(cluster, "all are answered", () => taken.length === 4 * COUNT);
-    assert.deepEqual(
-      taken.filter((value) => value !== LARGE),
-      [],
-    );
-    assert.ok(cluster.world.nowMs - startMs > 1_000);
+    await until(cluster, "all are answered", () => taken.length === count);
+    assert.ok(cluster.world.nowMs - startMs > requestTimeoutMs);
+    return new Set(taken.map((reply) => (reply instanceof MinikeyError ? reply.code : reply === LARGE)));
+  }
+
+  it("wait for more than a request's time while large values come from a far node, and none fails", async () => {
+    assert.deepEqual(await takeFromAfar(200, 1_000), new Set([true]));
+  });
+
+  it("hear that the partition is overloaded, not that it has no majority, when that takes twelve times as long", async () => {
+    const outcomes = await takeFromAfar(600, 250);
+    assert.deepEqual([outcomes.has("OVERLOADED"), outcomes.has("NO_QUORUM")], [true, false]);
   });
 
   for (const [name, ...rest] of [["GETEX", "EX", "100"], ["GETDEL"], ["GETSET", "v"]]) {
