@@ -1,3 +1,4 @@
+/** Reading a snapshot of a group to its end. */
 import type { Bytes } from "../../src/core/bytes.js";
 import type { GroupSnapshot } from "../../src/ports/storage-engine.js";
 
