@@ -107,7 +107,7 @@ export class SimLog implements WriteAheadLog {
 
   append(append: LogAppend, onDurable: () => void): void {
     assert(!this.#isClosed, "append to a closed log");
-    // Encoded at once, as the real log does: entries change hands.
+    // What a disk holds shares no memory with the node.
     const entries = append.entries.map((entry) => ({ ...entry, data: copyBytes(entry.data) }));
     this.#queued.push({ kind: "append", append: { ...append, entries }, onDurable });
   }

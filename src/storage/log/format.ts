@@ -153,10 +153,8 @@ export function readUnitHeader(source: Bytes, at: number): UnitHeader | undefine
   return header.lengthBytes < UNIT_HEADER_BYTES ? undefined : header;
 }
 
-/** The checksum of the record at `at` in a unit that starts at `unitAt`, whose payload ends at `end`. */
-export function recordChecksum(bytes: Bytes, unitAt: number, at: number, end: number, salt: number): number {
-  return crc32c(bytes, at + 4, end, (salt + at - unitAt) >>> 0);
-}
+/** What the checksum of a record goes on from, which lies so far from the start of its unit. */
+export const recordSeed = (salt: number, offsetBytes: number): number => (salt + offsetBytes) >>> 0;
 
 /**
  * Checks the records of the unit at `unitAt`, all of whose bytes are there. Returns where the first damaged
@@ -170,7 +168,8 @@ export function findDamagedRecord(bytes: Bytes, unitAt: number, header: UnitHead
     if (payloadAt > unitEnd) return at;
     const end = payloadAt + bytes.readUInt32LE(at + 4);
     if (end > unitEnd) return at;
-    if (bytes.readUInt32LE(at) !== recordChecksum(bytes, unitAt, at, end, header.salt)) return at;
+    if (bytes.readUInt32LE(at) !== crc32c(bytes, at + 4, end, recordSeed(header.salt, at - unitAt)))
+      return at;
     at = end;
   }
   return at === unitEnd ? undefined : at;

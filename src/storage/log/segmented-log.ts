@@ -341,13 +341,13 @@ export class SegmentedLog implements WriteAheadLog {
       batch.opening = undefined;
     }
     const { segment, sequence, offsetBytes } = batch;
-    const bytes = batch.unit.seal({ logId: this.#logId, sequence, segment, offsetBytes });
+    const parts = batch.unit.seal({ logId: this.#logId, sequence, segment, offsetBytes });
     const { path } = this.#segments[this.#segments.length - 1];
     const { clock, onWritten } = this.#options;
     const beganMs = clock?.monotonicMs();
-    await onDisk("write", path, this.#file!.write([bytes], offsetBytes));
+    await onDisk("write", path, this.#file!.write(parts, offsetBytes));
     if (clock !== undefined && beganMs !== undefined)
-      onWritten?.(clock.monotonicMs() - beganMs, bytes.length);
+      onWritten?.(clock.monotonicMs() - beganMs, batch.unit.lengthBytes);
   }
 
   /** Makes the segment's header and opening unit durable; what follows is written there. */
@@ -356,11 +356,11 @@ export class SegmentedLog implements WriteAheadLog {
     const { segment, path } = spare;
     const header = allocBytes(BLOCK_BYTES);
     writeSegmentHeader({ version: FORMAT_VERSION, segment, logId: this.#logId, madeBytes }, header);
-    const bytes = unit.seal({ logId: this.#logId, sequence, segment, offsetBytes: BLOCK_BYTES });
-    await onDisk("write", path, file.write([header, bytes], 0));
+    const parts = unit.seal({ logId: this.#logId, sequence, segment, offsetBytes: BLOCK_BYTES });
+    await onDisk("write", path, file.write([header, ...parts], 0));
     this.#finishSegment().catch((error: unknown) => this.#fail(error));
     this.#file = file;
-    this.#segments.push({ segment, path, usedBytes: BLOCK_BYTES + bytes.length });
+    this.#segments.push({ segment, path, usedBytes: BLOCK_BYTES + unit.lengthBytes });
   }
 
   #onDurable(batch: Batch): void {

@@ -1,11 +1,12 @@
 /**
  * One unit of the log under construction: records are encoded into one buffer, which is used again for the
- * next unit. The layout is drawn in `format.ts`.
+ * next unit. The data of large entries is not copied there, but written from where it is. The layout is drawn in `format.ts`.
  */
 import { ByteWriter } from "../../codec/byte-writer.js";
 import { writeEntriesHeader, writeHardState, writeSnapshotMeta } from "../../codec/raft-entry.js";
 import type { Entry, HardState, SnapshotMeta } from "../../codec/raft-types.js";
 import type { Bytes } from "../../core/bytes.js";
+import { crc32c } from "../../core/crc32c.js";
 import type { GroupId } from "../../core/ids.js";
 import {
   RECORD_COMPACTED,
@@ -15,7 +16,7 @@ import {
   RECORD_HEADER_BYTES,
   RECORD_REPLACED,
   RECORD_RESTATED,
-  recordChecksum,
+  recordSeed,
   roundUpToBlock,
   UNIT_HEADER_BYTES,
   type UnitPlace,
@@ -24,9 +25,23 @@ import {
 
 /** A buffer beyond this is let go after use: one burst must not hold memory for ever. */
 const KEPT_BUFFER_BYTES = 4 * 1024 * 1024;
+/** While a disk is slow, a unit grows by all that arrives: a buffer for it would be copied whole each time it doubles. */
+export const COPIED_DATA_BYTES_MAX = 32 * 1024;
+
+/** Data that belongs before the byte `at` of the buffer. */
+interface Borrowed {
+  readonly at: number;
+  readonly data: Bytes;
+}
 
 export class Unit {
   #writer: ByteWriter;
+  #borrowed: Borrowed[] = [];
+  #borrowedBytes = 0;
+  /** Where the record under construction begins: in the buffer, in the unit, and among what is borrowed. */
+  #recordAt = 0;
+  #recordOffsetBytes = 0;
+  #recordBorrowedFrom = 0;
   #salt = 0;
   #records = 0;
 
@@ -38,9 +53,9 @@ export class Unit {
     return this.#records;
   }
 
-  /** With header and records, without the last block's filling. */
+  /** With header and records; with the last block's filling once it is sealed. */
   get lengthBytes(): number {
-    return this.#writer.length;
+    return this.#writer.length + this.#borrowedBytes;
   }
 
   /** Starts over. No two units of a log may have the same `salt`. */
@@ -48,55 +63,60 @@ export class Unit {
     if (this.#writer.bytes.length > KEPT_BUFFER_BYTES) this.#writer = new ByteWriter();
     this.#writer.clear();
     this.#writer.reserve(UNIT_HEADER_BYTES);
+    this.#borrowed = [];
+    this.#borrowedBytes = 0;
     this.#salt = salt;
     this.#records = 0;
   }
 
   addHardState(group: GroupId, state: HardState): void {
-    const at = this.#beginRecord(group, RECORD_HARD_STATE);
+    this.#beginRecord(group, RECORD_HARD_STATE);
     writeHardState(state, this.#writer);
-    this.#endRecord(at);
+    this.#endRecord();
   }
 
   addEntries(group: GroupId, entries: readonly Entry[]): void {
-    const at = this.#beginRecord(group, RECORD_ENTRIES);
+    this.#beginRecord(group, RECORD_ENTRIES);
     const writer = this.#writer;
     writeEntriesHeader(entries, writer);
-    for (const entry of entries) writer.raw(entry.data);
-    this.#endRecord(at);
+    for (const { data } of entries) {
+      if (data.length <= COPIED_DATA_BYTES_MAX) writer.raw(data);
+      else this.#borrow(data);
+    }
+    this.#endRecord();
   }
 
   addCompacted(group: GroupId, snapshot: SnapshotMeta): void {
-    const at = this.#beginRecord(group, RECORD_COMPACTED);
+    this.#beginRecord(group, RECORD_COMPACTED);
     writeSnapshotMeta(snapshot, this.#writer);
-    this.#endRecord(at);
+    this.#endRecord();
   }
 
   addReplaced(group: GroupId, snapshot: SnapshotMeta): void {
-    const at = this.#beginRecord(group, RECORD_REPLACED);
+    this.#beginRecord(group, RECORD_REPLACED);
     writeSnapshotMeta(snapshot, this.#writer);
-    this.#endRecord(at);
+    this.#endRecord();
   }
 
   addDropped(group: GroupId): void {
-    this.#endRecord(this.#beginRecord(group, RECORD_DROPPED));
+    this.#beginRecord(group, RECORD_DROPPED);
+    this.#endRecord();
   }
 
   addRestated(group: GroupId, state: HardState, lastIndex: number, snapshot: SnapshotMeta): void {
-    const at = this.#beginRecord(group, RECORD_RESTATED);
+    this.#beginRecord(group, RECORD_RESTATED);
     writeHardState(state, this.#writer);
     this.#writer.u48(lastIndex);
     writeSnapshotMeta(snapshot, this.#writer);
-    this.#endRecord(at);
+    this.#endRecord();
   }
 
-  /** Completes the unit: whole blocks, to be written at `place`. Valid until the next `begin`. */
-  seal({ logId, sequence, segment, offsetBytes }: UnitPlace): Bytes {
+  /** Completes the unit: whole blocks in all, to be written at `place`. Valid until the next `begin`. */
+  seal({ logId, sequence, segment, offsetBytes }: UnitPlace): Bytes[] {
+    const { lengthBytes } = this;
     const writer = this.#writer;
-    const lengthBytes = writer.length;
-    const paddedBytes = roundUpToBlock(lengthBytes);
-    writer.reserve(paddedBytes - lengthBytes);
-    writer.bytes.fill(0, lengthBytes, paddedBytes);
+    const fillingAt = writer.reserve(roundUpToBlock(lengthBytes) - lengthBytes);
+    writer.bytes.fill(0, fillingAt, writer.length);
     // Written out: fields behind a spread cost a call into V8 each, with every write.
     const header = {
       logId,
@@ -108,21 +128,42 @@ export class Unit {
       salt: this.#salt,
     };
     writeUnitHeader(header, writer.bytes);
-    return writer.bytes.subarray(0, paddedBytes);
+    const parts: Bytes[] = [];
+    let from = 0;
+    for (const { at, data } of this.#borrowed) {
+      parts.push(writer.bytes.subarray(from, at), data);
+      from = at;
+    }
+    parts.push(writer.bytes.subarray(from, writer.length));
+    return parts;
   }
 
-  #beginRecord(group: GroupId, kind: number): number {
+  #borrow(data: Bytes): void {
+    this.#borrowed.push({ at: this.#writer.length, data });
+    this.#borrowedBytes += data.length;
+  }
+
+  #beginRecord(group: GroupId, kind: number): void {
+    this.#recordOffsetBytes = this.lengthBytes;
+    this.#recordBorrowedFrom = this.#borrowed.length;
     const at = this.#writer.reserve(RECORD_HEADER_BYTES);
+    this.#recordAt = at;
     const { bytes } = this.#writer;
     bytes.writeUInt32LE(group, at + 8);
     bytes[at + 12] = kind;
-    return at;
   }
 
-  #endRecord(at: number): void {
+  #endRecord(): void {
     const { bytes, length } = this.#writer;
-    bytes.writeUInt32LE(length - at - RECORD_HEADER_BYTES, at + 4);
-    bytes.writeUInt32LE(recordChecksum(bytes, 0, at, length, this.#salt), at);
+    bytes.writeUInt32LE(this.lengthBytes - this.#recordOffsetBytes - RECORD_HEADER_BYTES, this.#recordAt + 4);
+    let checksum = recordSeed(this.#salt, this.#recordOffsetBytes);
+    let from = this.#recordAt + 4;
+    for (let i = this.#recordBorrowedFrom; i < this.#borrowed.length; i += 1) {
+      const { at, data } = this.#borrowed[i];
+      checksum = crc32c(data, 0, data.length, crc32c(bytes, from, at, checksum));
+      from = at;
+    }
+    bytes.writeUInt32LE(crc32c(bytes, from, length, checksum), this.#recordAt);
     this.#records += 1;
   }
 }

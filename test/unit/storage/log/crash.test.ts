@@ -3,6 +3,7 @@ import * as fc from "fast-check";
 import { seededChance } from "../../../../sim/disk/sim-disk.js";
 import { utf8ToBytes } from "../../../../src/core/bytes.js";
 import { type GroupId, groupId, logIndex, replicaId, term } from "../../../../src/core/ids.js";
+import { COPIED_DATA_BYTES_MAX } from "../../../../src/storage/log/unit.js";
 import { type LogOperation, lastIndexOf, NEW_GROUP, termAt } from "./log-model.js";
 import { LogRun } from "./log-run.js";
 
@@ -62,12 +63,13 @@ function operationOf(run: LogRun, step: Given): LogOperation {
   const { a, b } = step;
   const currentTerm = known.hardState.term;
   const hardState = { term: currentTerm, vote: replicaId(b % 4), commit: logIndex(last) };
+  const filling = "x".repeat((b % 700) + (b % 31 === 30 ? COPIED_DATA_BYTES_MAX : 0));
   const entriesFrom = (first: number, entryTerm: number) =>
     Array.from({ length: 1 + (a % 3) }, (_, i) => ({
       index: logIndex(first + i),
       term: term(entryTerm),
       kind: a % 7 === 0 ? ("noop" as const) : ("command" as const),
-      data: utf8ToBytes(a % 7 === 0 ? "" : `${step.group}.${first + i}.${entryTerm}.${"x".repeat(b % 700)}`),
+      data: utf8ToBytes(a % 7 === 0 ? "" : `${step.group}.${first + i}.${entryTerm}.${filling}`),
     }));
   const snapshot = (index: number, snapshotTerm: number) => ({
     index: logIndex(index),

@@ -419,7 +419,7 @@ describe("a start of the log", () => {
     const forged = new Unit(1024);
     forged.begin(header.salt);
     forged.addRestated(groupId(1), hardState(4, 3, 1), 1, snapshotAt(0, 0));
-    bytes.set(forged.seal(header), BLOCK_BYTES);
+    bytes.set(Buffer.concat(forged.seal(header)), BLOCK_BYTES);
     next.disk.setContents(path, bytes);
     await assert.rejects(reopen(next), {
       code: "DATA_CORRUPT",
