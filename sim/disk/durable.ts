@@ -85,7 +85,13 @@ export class DurableState {
 }
 
 type LogRecord =
-  | { readonly kind: "append"; readonly append: LogAppend; readonly onDurable: () => void }
+  | {
+      readonly kind: "append";
+      readonly append: LogAppend;
+      /** The entries that `append` has copies of. */
+      readonly given: readonly Entry[];
+      readonly onDurable: () => void;
+    }
   | { readonly kind: "compact"; readonly group: GroupId; readonly snapshot: SnapshotMeta }
   | { readonly kind: "drop"; readonly group: GroupId; readonly onDurable: () => void };
 
@@ -109,7 +115,12 @@ export class SimLog implements WriteAheadLog {
     assert(!this.#isClosed, "append to a closed log");
     // What a disk holds shares no memory with the node.
     const entries = append.entries.map((entry) => ({ ...entry, data: copyBytes(entry.data) }));
-    this.#queued.push({ kind: "append", append: { ...append, entries }, onDurable });
+    this.#queued.push({
+      kind: "append",
+      append: { ...append, entries },
+      given: [...append.entries],
+      onDurable,
+    });
   }
 
   gatherFrom(source: (isWriting: boolean) => void): void {
@@ -171,8 +182,12 @@ export class SimLog implements WriteAheadLog {
   }
 
   #write(record: LogRecord): void {
-    if (record.kind === "append") this.#append(record.append);
-    else if (record.kind === "drop") this.#durable.log.delete(record.group);
+    if (record.kind === "append") {
+      // The real log reads large ones only now, long after their checksum.
+      const isUnchanged = record.given.every(({ data }, i) => data.equals(record.append.entries[i].data));
+      assert(isUnchanged, "group %: an entry's data stays as it was given to the log", record.append.group);
+      this.#append(record.append);
+    } else if (record.kind === "drop") this.#durable.log.delete(record.group);
     else {
       const logged = this.#durable.log.get(record.group);
       if (logged !== undefined) startAfter(logged, record.snapshot);

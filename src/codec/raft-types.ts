@@ -13,6 +13,7 @@ export interface Entry {
   readonly index: LogIndex;
   readonly term: Term;
   readonly kind: EntryKind;
+  /** Never changes: the log and the connections to peers read it later. */
   readonly data: Bytes;
 }
 

@@ -12,6 +12,9 @@ import type { Disk, DiskFile, OpenOptions } from "../ports/disk.js";
 /** What ext4 and others keep at the top of a mounted disk. It belongs to root, and is no data. */
 export const LOST_AND_FOUND = "lost+found";
 
+/** The system's `IOV_MAX`. Node.js makes several calls of more parts, and does not tell when a later one fails. */
+const WRITTEN_PARTS_MAX = 1024;
+
 /** Opens a data directory, and makes it (durably) when it is missing. */
 export async function openDisk(directory: string): Promise<Disk> {
   const root = path.resolve(directory);
@@ -155,12 +158,12 @@ class SystemFile implements DiskFile {
     let position = positionBytes;
     while (rest.length > 0) {
       const at = position;
-      const batch = rest;
+      const batch = rest.slice(0, WRITTEN_PARTS_MAX);
       const count = await call<number>((done) =>
         fs.writev(this.#descriptor, batch, at, (error, count) => done(error, count)),
       );
       position += requireProgress(count);
-      rest = dropBytes(batch, count);
+      rest = dropBytes(rest, count);
     }
   }
 

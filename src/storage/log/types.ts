@@ -61,8 +61,9 @@ export interface LogOptions {
 export interface WriteAheadLog {
   /**
    * Queues an append; `onDurable` runs, in the order of the appends, once it is on disk. All that is queued
-   * while a write is under way shares the next one: one write, durable when it returns. The entries' data
-   * must not change until then; nothing else of the append is kept. After a failure nothing is queued, and `onDurable` never runs.
+   * while a write is under way shares the next one: one write, durable when it returns. Of the append
+   * only the entries' data is kept, which may be read as late as that write. After a failure nothing is
+   * queued, and `onDurable` never runs.
    */
   append(append: LogAppend, onDurable: () => void): void;
   /** Starts writing what is queued, if nothing is under way. Called by the host at the end of a turn. */

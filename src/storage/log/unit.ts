@@ -1,6 +1,7 @@
 /**
  * One unit of the log under construction: records are encoded into one buffer, which is used again for the
- * next unit. The data of large entries is not copied there, but written from where it is. The layout is drawn in `format.ts`.
+ * next unit. The data of large entries is not copied there, but written from where it is. The layout is
+ * drawn in `format.ts`.
  */
 import { ByteWriter } from "../../codec/byte-writer.js";
 import { writeEntriesHeader, writeHardState, writeSnapshotMeta } from "../../codec/raft-entry.js";

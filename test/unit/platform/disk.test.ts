@@ -155,6 +155,19 @@ describe("the system's disk", () => {
     assert.equal((await flagsOf(false)) & O_DSYNC, 0);
   });
 
+  it("asks for no more parts than one call of the system takes, so that each failure is told", async () => {
+    const file = await (await openDisk(root)).open("f", { create: true });
+    const writev = mock.method(fs, "writev");
+    const parts = Array.from({ length: 2_100 }, (_, i) => Buffer.from(`${i},`));
+    await file.write(parts, 0);
+    await file.close();
+    assert.deepEqual(
+      writev.mock.calls.map((call) => call.arguments[1]?.length),
+      [1_024, 1_024, 52],
+    );
+    assert.deepEqual(fs.readFileSync(path.join(root, "f")), Buffer.concat(parts));
+  });
+
   it("tells when the disk is full", {
     skip: !fs.existsSync("/dev/full") && "there is no /dev/full",
   }, async () => {
