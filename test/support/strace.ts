@@ -32,27 +32,12 @@ export function traceSyncs(t: TestContext, module: string, code: string): string
 const WRITES = "pwrite64,pwritev,pwritev2,fdatasync,fsync";
 
 /**
- * From each thread's `nth` on, every write that a running process makes is refused with EIO, and every sync; only
- * those of `file` when one is given. Resolves when that is so. What goes to sockets is not meant. The process goes
- * on being watched until it ends.
+ * From each thread's `nth` on, every write and every sync of `file` by a running process is refused with EIO. Resolves
+ * when that is so. The process goes on being watched until it ends.
  */
-export async function refuseWrites(
-  t: TestContext,
-  pid: number,
-  nth: number,
-  file: string | undefined,
-): Promise<void> {
+export async function refuseWrites(t: TestContext, pid: number, nth: number, file: string): Promise<void> {
   const inject = `inject=${WRITES}:error=EIO:when=${nth}+`;
-  const args = [
-    "-f",
-    "-p",
-    `${pid}`,
-    ...(file === undefined ? [] : ["-P", file]),
-    "-e",
-    `trace=${WRITES}`,
-    "-e",
-    inject,
-  ];
+  const args = ["-f", "-p", `${pid}`, "-P", file, "-e", `trace=${WRITES}`, "-e", inject];
   const child = spawn("strace", args, { stdio: ["ignore", "ignore", "pipe"] });
   t.after(() => child.kill("SIGKILL"));
   await new Promise<void>((resolve, reject) => {

@@ -9,16 +9,16 @@ import { assertEndedWithMessage, writeUntilEnd } from "../../support/write-until
 
 const skip = skipWithoutStrace("it makes writes of a process fail");
 
-/** Writes until the node ends, whose disk refuses writes to `file`, or any; all that it answered is there then. */
+/** Writes until the node ends, whose disk refuses writes to `file`; all that it answered is there then. */
 async function endsAndKeeps(
   t: TestContext,
-  refused: { readonly nth: number; readonly file?: string },
+  refused: { readonly nth: number; readonly file: string },
   why: RegExp,
 ): Promise<void> {
-  await withCluster({ nodes: 1 }, async (cluster) => {
+  // Calls are counted by the thread.
+  await withCluster({ nodes: 1, environment: { UV_THREADPOOL_SIZE: "1" } }, async (cluster) => {
     const node = cluster.node("n1");
-    const file = refused.file === undefined ? undefined : join(node.dataDir, refused.file);
-    await refuseWrites(t, node.pid ?? 0, refused.nth, file);
+    await refuseWrites(t, node.pid ?? 0, refused.nth, join(node.dataDir, refused.file));
     const history = await writeUntilEnd(cluster, "n1", "n1");
     await assertEndedWithMessage(cluster, "n1", why);
 
@@ -33,7 +33,7 @@ async function endsAndKeeps(
 test("a node whose log cannot be written stops with a message, and has all that it answered", {
   skip,
 }, async (t) => {
-  await endsAndKeeps(t, { nth: 20 }, /minikey: cannot write .*wal.*: EIO/);
+  await endsAndKeeps(t, { nth: 20, file: "wal/0000000001.log" }, /minikey: cannot write .*wal.*: EIO/);
 });
 
 test("a node whose checkpoint cannot be written stops with a message, and has all that it answered", {
