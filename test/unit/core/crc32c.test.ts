@@ -1,7 +1,10 @@
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { createHash } from "node:crypto";
 import { describe, it } from "node:test";
 import * as fc from "fast-check";
-import { crc32c } from "../../../src/core/crc32c.js";
+import { crc32c, crc32cByTable } from "../../../src/core/crc32c.js";
+import { newFold, WORD_BYTES } from "../../../src/core/crc32c-fold.js";
 
 /** The definition, one bit at a time. */
 function slowCrc32c(bytes: Uint8Array): number {
@@ -58,5 +61,53 @@ describe("crc32c", () => {
       assert.notEqual(crc32c(bytes), whole, `bit ${bit}`);
       bytes[bit >>> 3] ^= 1 << (bit & 7);
     }
+  });
+});
+
+describe("crc32c of long inputs", () => {
+  const noise = createHash("shake128", { outputLength: 200_000 }).digest();
+
+  it("agrees with the bit-by-bit definition", () => {
+    assert.equal(crc32c(noise), slowCrc32c(noise));
+  });
+
+  it("is the table's at any offset and length, with any seed", () => {
+    const bytes = noise.subarray(3);
+    fc.assert(
+      fc.property(fc.nat(99), fc.nat(bytes.length - 99), fc.maxSafeNat(), (start, length, number) => {
+        const args = [bytes, start, start + length, number >>> 0] as const;
+        assert.equal(crc32c(...args), crc32cByTable(...args));
+      }),
+      { numRuns: 1_000 },
+    );
+  });
+
+  it("is that of the 3,344 bytes to which any number of words is folded", () => {
+    const fold = newFold();
+    assert.ok(fold !== undefined);
+    for (let length = 3_344; length < 60_000; length += WORD_BYTES) {
+      const rest: Uint8Array = fold(noise.subarray(0, length), 0);
+      assert.equal(rest.length, 3_344);
+      assert.equal(crc32c(rest, 0, rest.length, ~0), crc32cByTable(noise, 0, length, ~0), `${length}`);
+    }
+  });
+
+  const printCrc = `import { readFileSync } from "node:fs";
+    import { crc32c } from "${new URL("../../../src/core/crc32c.js", import.meta.url).href}";
+    import { newFold } from "${new URL("../../../src/core/crc32c-fold.js", import.meta.url).href}";
+    console.log(typeof newFold(), String(crc32c(readFileSync(0))));`;
+  const script = ["--input-type=module", "--eval", printCrc];
+  const printedBy = (command: string, ...args: string[]): string =>
+    execFileSync(command, args, { input: noise, encoding: "utf8", stdio: "pipe" }).trim();
+
+  it("is the same without WebAssembly", () => {
+    assert.equal(printedBy(process.execPath, "--jitless", ...script), `undefined ${slowCrc32c(noise)}`);
+  });
+
+  const skip = process.platform !== "linux" && "only Linux keeps to a limit of addresses";
+  it("is the same with too few addresses for the memory of WebAssembly", { skip }, () => {
+    const printed = printedBy("sh", "-c", 'ulimit -v 4000000 && exec "$0" "$@"', process.execPath, ...script);
+    // Later versions of Node.js get by with fewer.
+    assert.match(printed, new RegExp(`^(undefined|function) ${slowCrc32c(noise)}$`));
   });
 });
