@@ -9,6 +9,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { performance } from "node:perf_hooks";
 import { allocBytes } from "../../src/core/bytes.js";
+import { crc32c, crc32cByTable } from "../../src/core/crc32c.js";
 import { groupId, logIndex, replicaId, term } from "../../src/core/ids.js";
 import { openDisk } from "../../src/platform/disk.js";
 import { systemRandom } from "../../src/platform/random.js";
@@ -17,6 +18,7 @@ import type { LogOptions, WriteAheadLog } from "../../src/storage/log/types.js";
 
 const GROUPS = 16;
 const RECOVERED_RECORDS = 1_000_000;
+const CHECKSUMMED_BYTES = 256 * 1024 * 1024;
 
 const options: LogOptions = {
   random: systemRandom(),
@@ -154,12 +156,26 @@ async function benchRecovery(directory: string): Promise<void> {
   await again.close();
 }
 
+function benchChecksums(): void {
+  const bytes = allocBytes(CHECKSUMMED_BYTES).fill(7);
+  const megabytesASecond = (checksum: typeof crc32cByTable, sizeBytes: number): string => {
+    const start = performance.now();
+    for (let at = 0; at < bytes.length; at += sizeBytes) checksum(bytes, at, at + sizeBytes, 0);
+    return (bytes.length / 1000 / (performance.now() - start)).toFixed(0);
+  };
+  for (const sizeBytes of [16 * 1024, 64 * 1024, 1024 * 1024]) {
+    const [folded, byTable] = [crc32c, crc32cByTable].map((each) => megabytesASecond(each, sizeBytes));
+    console.log(`checksums of ${sizeBytes} bytes: ${folded} MB/s, by the table alone ${byTable} MB/s`);
+  }
+}
+
 const parent = process.argv[2] ?? process.cwd();
 mkdirSync(parent, { recursive: true });
 const directory = mkdtempSync(join(parent, "log-bench-"));
 try {
   await benchAppends(directory);
   await benchRecovery(directory);
+  benchChecksums();
 } finally {
   rmSync(directory, { recursive: true });
 }

@@ -40,6 +40,11 @@ export class ByteWriter {
     this.#length = length;
   }
 
+  /** Makes room for about so much more at once: growing by steps copies what is there each time. */
+  expect(sizeBytes: number): void {
+    if (this.#length + sizeBytes > this.#bytes.length) this.#grow(this.#length + sizeBytes);
+  }
+
   /** Makes room and returns the offset at which `sizeBytes` may be written; counts them as written. */
   reserve(sizeBytes: number): number {
     const start = this.#length;

@@ -29,6 +29,9 @@ export class Slice {
   }
 }
 
+/** A large value whose bytes stay as they are. Unlike an `OwnSlice` it may have several holders, so no program is given them. */
+export class RetainedSlice extends Slice {}
+
 /** Its bytes were put together for this reply, and stay as they are. */
 export class OwnSlice extends Slice {}
 

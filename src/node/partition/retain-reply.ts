@@ -9,6 +9,7 @@ import {
   OK,
   PairsReply,
   type Reply,
+  RetainedSlice,
   Slice,
   Status,
 } from "../../commands/reply.js";
@@ -26,10 +27,7 @@ const SNUG_TIMES = 1.25;
 
 /** The same reply, with memory of its own: one piece for all values in it. */
 export function retainReply(reply: Reply): Reply {
-  if (reply instanceof Slice && !(reply instanceof DeferredSlice)) {
-    const copy = copyBytes(reply.bytes, reply.start, reply.end);
-    return new Slice(copy, 0, copy.length);
-  }
+  if (reply instanceof Slice && !(reply instanceof DeferredSlice)) return retainSlice(reply);
   if (isAlone(reply) || (Array.isArray(reply) && reply.every(isAlone))) return reply;
   if (isSentInParts(reply)) return retainParts(reply);
   const writer = new ByteWriter(16 + valueBytesOf(reply, ITEM_BYTES), allocUnsafeBytes);
@@ -37,6 +35,12 @@ export function retainReply(reply: Reply): Reply {
   const { bytes, length } = writer;
   const isSnug = length > SHARED_BYTES_MAX && bytes.length < SNUG_TIMES * length;
   return decodeOwnReply(isSnug ? bytes.subarray(0, length) : writer.toBytes());
+}
+
+function retainSlice(slice: Slice): Slice {
+  if (slice instanceof RetainedSlice) return slice;
+  const copy = copyBytes(slice.bytes, slice.start, slice.end);
+  return new (copy.length > SHARED_BYTES_MAX ? RetainedSlice : Slice)(copy, 0, copy.length);
 }
 
 const SPARE_BYTES_MAX = 64 * 1024;

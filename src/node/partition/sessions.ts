@@ -130,6 +130,15 @@ export class Sessions {
     return false;
   }
 
+  /** About what the values in all replies take. */
+  get #valueBytes(): number {
+    let sizeBytes = this.#clientBytes + this.#listBytes;
+    for (const [, { replies }] of [...this.#origins, ...this.#closed]) {
+      for (const ofBatch of replies.values()) sizeBytes += valueBytesOf(ofBatch);
+    }
+    return sizeBytes;
+  }
+
   /** `opened`: later than `originsForgotten`. */
   openOrigin(id: number, position: number, opened: number): OriginSession {
     this.#forgetOld(this.#origins, ORIGINS_MAX - 1, position);
@@ -263,6 +272,7 @@ export class Sessions {
   }
 
   encode(writer: ByteWriter): void {
+    writer.expect(this.#valueBytes);
     writer.varint(this.#originsForgotten + 1);
     writer.varint(this.#clientsForgotten + 1);
     writer.varint(this.#origins.size + this.#closed.size);

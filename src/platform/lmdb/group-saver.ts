@@ -6,7 +6,6 @@
  * Invariant: a group's frozen overlay is dropped only after the job that holds it is on disk. Until then, and for good when it
  * fails, the newest commit may hold a part of the job: what counts keys or copies trees reads the commit before it.
  */
-import { copyBytes } from "../../core/bytes.js";
 import type { Clock } from "../../ports/clock.js";
 import { captureGroups, STATE_BYTES_A_TURN } from "../../storage/capture-groups.js";
 import type { HeldRead } from "./binding.js";
@@ -117,8 +116,7 @@ export class GroupSaver {
     reader.refresh();
     for (const [{ store, applied }, trees] of newTrees) {
       const counted = trees.map(({ tree, count }) => ({ tree, count: count + (deltas.get(tree) ?? 0) }));
-      // The caller may go on using the memory of its state.
-      store.settle({ ...applied, state: copyBytes(applied.state) }, counted);
+      store.settle(applied, counted);
       store.pin(undefined);
     }
     this.#release();

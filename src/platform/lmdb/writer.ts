@@ -108,10 +108,14 @@ export class Writer {
     }
   }
 
-  /** Resolves when the job is on disk. Rejects with `DISK_FAILED`; nothing of the job is left at the next start. */
+  /**
+   * Resolves when the job is on disk. Rejects with `DISK_FAILED`; nothing of the job is left at the next start.
+   * The memory of the groups' records goes to the thread: it must be their own.
+   */
   commit(message: Omit<CommitMessage, "kind">): Promise<WriterReply> {
     if (message.slicedOverMs !== undefined) Atomics.store(this.#progress, 0, 0);
-    const reply = this.#request(message.job, { kind: "commit", ...message });
+    const records = message.groups.map(({ record }) => record.buffer as ArrayBuffer);
+    const reply = this.#request(message.job, { kind: "commit", ...message }, records);
     const mayRest = message.isGentle === true || (message.slicedOverMs ?? 0) > 0;
     return mayRest ? reply : this.hurryFor(reply);
   }
@@ -136,14 +140,14 @@ export class Writer {
     this.#fail("it is closed");
   }
 
-  #request(job: number, message: WriterMessage): Promise<WriterReply> {
+  #request(job: number, message: WriterMessage, transferred?: ArrayBuffer[]): Promise<WriterReply> {
     return new Promise((resolve, reject) => {
       if (this.#failure !== undefined) {
         reject(this.#failure);
         return;
       }
       this.#waiting.set(job, { resolve, reject });
-      this.#post(message);
+      this.#post(message, transferred);
     });
   }
 

@@ -4,7 +4,7 @@
  * during the call: then a single value is copied, and anything else kept as it will be sent.
  */
 
-import { type Reply, Slice, Status } from "../../../commands/reply.js";
+import { type Reply, RetainedSlice, Slice, Status } from "../../../commands/reply.js";
 import { assert } from "../../../core/assert.js";
 import { MinikeyError } from "../../../core/errors.js";
 import { keyspaceId } from "../../../core/ids.js";
@@ -119,7 +119,8 @@ export class PendingReply implements ReplySink {
     }
     this.long = LongReply.of(reply, this.protocol);
     if (this.long !== undefined) return this.long.leftBytes;
-    if (reply instanceof Slice) this.#reply = copies.of(reply.bytes, reply.start, reply.end);
+    if (reply instanceof RetainedSlice) this.#reply = reply;
+    else if (reply instanceof Slice) this.#reply = copies.of(reply.bytes, reply.start, reply.end);
     else this.#encoded = copies.encode(reply, this.protocol);
     return this.#heldBytes;
   }

@@ -52,6 +52,15 @@ test("a list of large values is copied once, and keeps little more memory than t
   }
 });
 
+test("a large value is copied by the first who keeps it, and not by the next", () => {
+  const memory = latin1ToBytes("x".repeat(100_000));
+  const kept = retainReply(new Slice(memory, 0, memory.length)) as Slice;
+  memory.fill(0);
+  assert.equal(valueText(kept), "x".repeat(100_000));
+  assert.equal(retainReply(kept), kept);
+  assert.equal(new BatchReplies().retain(kept), kept);
+});
+
 test("a list without values is kept as it is", () => {
   const reply = [1, OK, null, "text", new DoubleReply(0.5)];
   assert.equal(retainReply(reply), reply);

@@ -6,7 +6,7 @@ import { ByteReader } from "../../../../src/codec/byte-reader.js";
 import { ByteWriter } from "../../../../src/codec/byte-writer.js";
 import { OK, type Reply, Slice } from "../../../../src/commands/reply.js";
 import type { Bytes } from "../../../../src/core/bytes.js";
-import { latin1ToBytes } from "../../../../src/core/bytes.js";
+import { allocOwnBytes, latin1ToBytes } from "../../../../src/core/bytes.js";
 import { MinikeyError } from "../../../../src/core/errors.js";
 import { Sessions } from "../../../../src/node/partition/sessions.js";
 
@@ -27,6 +27,21 @@ function decoded(bytes: Bytes): Sessions {
 function bytesReply(sizeBytes: number): Reply {
   return new Slice(latin1ToBytes("x".repeat(sizeBytes)), 0, sizeBytes);
 }
+
+test("room for the large replies of origins and clients is made once", (t) => {
+  const sessions = new Sessions();
+  const origin = sessions.openOrigin(1, 1, 0);
+  for (let sequence = 1; sequence <= 8; sequence += 1) {
+    origin.replies.set(sequence, [OK, bytesReply(100_000)]);
+    sessions.remember("client", sequence, bytesReply(100_000));
+    sessions.remember("other", sequence, [bytesReply(100_000)]);
+  }
+  const alloc = t.mock.fn(allocOwnBytes);
+  const writer = new ByteWriter(0, alloc);
+  sessions.encode(writer);
+  assert.equal(alloc.mock.callCount(), 2);
+  assert.ok(writer.bytes.length < 1.05 * writer.length);
+});
 
 test("an open session outlives any number of closed ones", () => {
   const sessions = new Sessions();
