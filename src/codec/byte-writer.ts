@@ -40,8 +40,8 @@ export class ByteWriter {
     this.#length = length;
   }
 
-  /** Makes room for about so much more at once: growing by steps copies what is there each time. */
-  expect(sizeBytes: number): void {
+  /** For so much more at once: growing by steps copies what is there each time. */
+  makeRoom(sizeBytes: number): void {
     if (this.#length + sizeBytes > this.#bytes.length) this.#grow(this.#length + sizeBytes);
   }
 

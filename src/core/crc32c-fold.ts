@@ -13,10 +13,11 @@
  */
 
 export const WORD_BYTES = 16;
-/** In words: 209 less each lower exponent. */
-const DISTANCES = [65, 155, 170, 195, 209];
-const REST_BYTES = 209 * WORD_BYTES;
-/** With the rest, it fits the processor's first cache. */
+const DEGREE = 209;
+/** In words. */
+const DISTANCES = [144, 54, 39, 14, 0].map((exponent) => DEGREE - exponent);
+const REST_BYTES = DEGREE * WORD_BYTES;
+/** With the rest, it fits the processor's first cache, and so the module's one page of 64 KiB. */
 const STEP_BYTES = 24 * 1024;
 
 /**
@@ -32,24 +33,21 @@ interface LoopExports {
 }
 
 // Node.js has it, unless it runs with `--jitless`; its types do not.
-declare const WebAssembly:
-  | {
-      validate(source: Uint8Array): boolean;
-      readonly Module: new (source: Uint8Array) => object;
-      readonly Instance: new (module: object) => { readonly exports: LoopExports };
-    }
-  | undefined;
+declare const WebAssembly: {
+  readonly Module: new (source: Uint8Array) => object;
+  readonly Instance: new (module: object) => { readonly exports: LoopExports };
+};
 
 /** Undefined where the loop cannot run. */
 export function newFold(): Fold | undefined {
   const loop = instantiateLoop();
   if (loop === undefined) return undefined;
   const window = new Uint8Array(loop.memory.buffer);
-  const words = new DataView(loop.memory.buffer);
+  const view = new DataView(loop.memory.buffer);
   const rest = window.subarray(0, REST_BYTES);
   return (message, register) => {
     window.set(message.subarray(0, REST_BYTES));
-    words.setInt32(0, words.getInt32(0, true) ^ register, true);
+    view.setInt32(0, view.getInt32(0, true) ^ register, true);
     for (let at = REST_BYTES; at < message.length; at += STEP_BYTES) {
       const step = message.subarray(at, at + STEP_BYTES);
       window.set(step, REST_BYTES);
@@ -62,14 +60,11 @@ export function newFold(): Fold | undefined {
 
 function instantiateLoop(): LoopExports | undefined {
   const source = assemble();
-  // Without vectors in the processor, the module is not valid.
-  if (typeof WebAssembly === "undefined" || !WebAssembly.validate(source)) return undefined;
   try {
     return new WebAssembly.Instance(new WebAssembly.Module(source)).exports;
-  } catch (error) {
-    // V8 reserves gigabytes of addresses for a memory, which `ulimit -v` may not allow.
-    if (error instanceof RangeError) return undefined;
-    throw error;
+  } catch {
+    // WebAssembly is missing or forbidden, the processor has no vectors, or no addresses are left.
+    return undefined;
   }
 }
 

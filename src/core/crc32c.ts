@@ -4,7 +4,7 @@
  * Polynomial 0x1EDC6F41, reflected 0x82F63B78, initial value and final inversion all ones: RFC 3720 §12.1 and
  * appendix B.4, where the test vectors come from. Computed sixteen bytes a step ("slicing", Kounavis and
  * Berry, "A Systematic Approach to Building High Performance, Software-based, CRC Generators", 2005): the
- * table's row k holds the effect of a byte followed by k zero bytes. Long inputs are folded into short ones first.
+ * table's row k holds the effect of a byte followed by k zero bytes. Long inputs may be folded into short ones first.
  */
 import { type Fold, newFold, WORD_BYTES } from "./crc32c-fold.js";
 
@@ -16,19 +16,26 @@ const SLICED_BYTES_MIN = 64;
 const FOLDED_BYTES_MIN = 16 * 1024;
 
 const TABLE = buildTable();
-/** Made when it is first needed, as most processes never need it. */
-let folding: { readonly fold: Fold | undefined } | undefined;
+/** One for the thread. It changes no checksum, only the time that one takes. */
+let fold: Fold | undefined;
+
+/**
+ * Reserves gigabytes of addresses, as each memory of WebAssembly does. Not where those are limited: scripts would lack them, or V8
+ * collects garbage for seconds before it gives up.
+ */
+export function enableFolding(): void {
+  fold ??= newFold();
+}
 
 /**
  * The checksum of `bytes[start, end)`. With `seed`, a checksum of bytes before these, the checksum of both
  * together; any other seed makes the same bytes give another checksum in another place.
  */
 export function crc32c(bytes: Uint8Array, start = 0, end = bytes.length, seed = 0): number {
-  if (end - start < FOLDED_BYTES_MIN) return crc32cByTable(bytes, start, end, seed);
-  folding ??= { fold: newFold() };
-  if (folding.fold === undefined) return crc32cByTable(bytes, start, end, seed);
+  const isLong = end - start >= FOLDED_BYTES_MIN;
+  if (!isLong || fold === undefined) return crc32cByTable(bytes, start, end, seed);
   const wordsEnd = end - ((end - start) % WORD_BYTES);
-  const rest = folding.fold(new Uint8Array(bytes.buffer, bytes.byteOffset + start, wordsEnd - start), ~seed);
+  const rest = fold(new Uint8Array(bytes.buffer, bytes.byteOffset + start, wordsEnd - start), ~seed);
   // The seed is in the rest already: this one leaves the register empty.
   return crc32cByTable(bytes, wordsEnd, end, crc32cByTable(rest, 0, rest.length, ~0));
 }

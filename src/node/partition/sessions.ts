@@ -130,11 +130,13 @@ export class Sessions {
     return false;
   }
 
-  /** About what the values in all replies take. */
+  /** Of the replies that are a single value: `encode` writes so much at least. */
   get #valueBytes(): number {
-    let sizeBytes = this.#clientBytes + this.#listBytes;
+    let sizeBytes = this.#clientBytes;
+    for (const [, { replies }] of this.#clients) sizeBytes -= replies.size * REPLY_OVERHEAD_BYTES;
     for (const [, { replies }] of [...this.#origins, ...this.#closed]) {
-      for (const ofBatch of replies.values()) sizeBytes += valueBytesOf(ofBatch);
+      for (const ofBatch of replies.values())
+        for (const reply of ofBatch) sizeBytes += singleValueBytesOf(reply);
     }
     return sizeBytes;
   }
@@ -272,7 +274,7 @@ export class Sessions {
   }
 
   encode(writer: ByteWriter): void {
-    writer.expect(this.#valueBytes);
+    writer.makeRoom(this.#valueBytes);
     writer.varint(this.#originsForgotten + 1);
     writer.varint(this.#clientsForgotten + 1);
     writer.varint(this.#origins.size + this.#closed.size);
@@ -411,8 +413,10 @@ function openedOf(client: string): number {
 
 /** The same on every replica, however the reply came to be. */
 function bytesOf(reply: Reply): number {
-  return REPLY_OVERHEAD_BYTES + (reply instanceof Slice ? reply.end - reply.start : 0);
+  return REPLY_OVERHEAD_BYTES + singleValueBytesOf(reply);
 }
+
+const singleValueBytesOf = (reply: Reply): number => (reply instanceof Slice ? reply.end - reply.start : 0);
 
 /** What `bytesOf` leaves out. A short list, as a version or a member with its score, is covered by the overhead. */
 function listBytesOf(reply: Reply): number {

@@ -1,9 +1,9 @@
 /** Opens an environment for a node's own thread, as its last whole checkpoint has left it. */
 import { existsSync } from "node:fs";
-import { readFile } from "node:fs/promises";
 import { dirname } from "node:path";
 import { MinikeyError } from "../../core/errors.js";
 import type { Logger } from "../../ports/logger.js";
+import { isAddressSpaceLimited } from "../address-space.js";
 import { type KeyEncoder, type LmdbStore, loadLmdb, openStore } from "./binding.js";
 import { checkEnvironment, commitRoots, makeEnvironment } from "./environment.js";
 import { describeFailure, endPrintedLine, freeBytesAt } from "./full-disk.js";
@@ -31,8 +31,7 @@ export async function openEnvironment(
   const lmdb = await loadLmdb();
   await makeEnvironment(lmdb, path).catch(failToOpen(path));
   await checkEnvironment(path).catch(failToOpen(path));
-  // Only Linux has the file.
-  const mapBytes = mapBytesWithin(await readFile("/proc/self/limits", "latin1").catch(() => ""));
+  const mapBytes = (await isAddressSpaceLimited()) ? undefined : MAP_BYTES;
   let store = openStore(lmdb, path, keys, mapBytes);
   const roots = savedRootsOf(store);
   if (roots !== undefined) {
@@ -46,10 +45,6 @@ export async function openEnvironment(
   await store.close();
   throw wrongVersion(path, version);
 }
-
-/** `limits`: of the process, as proc(5) has them, or empty. */
-export const mapBytesWithin = (limits: string): number | undefined =>
-  /Max address space\s+\d/.test(limits) ? undefined : MAP_BYTES;
 
 const failToOpen =
   (path: string) =>

@@ -114,7 +114,7 @@ export class Writer {
    */
   commit(message: Omit<CommitMessage, "kind">): Promise<WriterReply> {
     if (message.slicedOverMs !== undefined) Atomics.store(this.#progress, 0, 0);
-    const records = message.groups.map(({ record }) => record.buffer as ArrayBuffer);
+    const records = message.groups.map(({ record }) => wholeBufferOf(record));
     const reply = this.#request(message.job, { kind: "commit", ...message }, records);
     const mayRest = message.isGentle === true || (message.slicedOverMs ?? 0) > 0;
     return mayRest ? reply : this.hurryFor(reply);
@@ -216,4 +216,9 @@ export class Writer {
     for (const { reject } of this.#waiting.values()) reject(this.#failure);
     this.#waiting.clear();
   }
+}
+
+function wholeBufferOf(record: Uint8Array): ArrayBuffer {
+  assert(record.byteLength === record.buffer.byteLength, "a group's record shares its memory");
+  return record.buffer as ArrayBuffer;
 }

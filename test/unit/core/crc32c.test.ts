@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
-import { describe, it } from "node:test";
+import { before, describe, it } from "node:test";
 import * as fc from "fast-check";
-import { crc32c, crc32cByTable } from "../../../src/core/crc32c.js";
+import { crc32c, crc32cByTable, enableFolding } from "../../../src/core/crc32c.js";
 import { newFold, WORD_BYTES } from "../../../src/core/crc32c-fold.js";
 
 /** The definition, one bit at a time. */
@@ -66,6 +66,7 @@ describe("crc32c", () => {
 
 describe("crc32c of long inputs", () => {
   const noise = createHash("shake128", { outputLength: 200_000 }).digest();
+  before(enableFolding);
 
   it("agrees with the bit-by-bit definition", () => {
     assert.equal(crc32c(noise), slowCrc32c(noise));
@@ -92,22 +93,13 @@ describe("crc32c of long inputs", () => {
     }
   });
 
-  const printCrc = `import { readFileSync } from "node:fs";
-    import { crc32c } from "${new URL("../../../src/core/crc32c.js", import.meta.url).href}";
-    import { newFold } from "${new URL("../../../src/core/crc32c-fold.js", import.meta.url).href}";
-    console.log(typeof newFold(), String(crc32c(readFileSync(0))));`;
-  const script = ["--input-type=module", "--eval", printCrc];
-  const printedBy = (command: string, ...args: string[]): string =>
-    execFileSync(command, args, { input: noise, encoding: "utf8", stdio: "pipe" }).trim();
-
   it("is the same without WebAssembly", () => {
-    assert.equal(printedBy(process.execPath, "--jitless", ...script), `undefined ${slowCrc32c(noise)}`);
-  });
-
-  const skip = process.platform !== "linux" && "only Linux keeps to a limit of addresses";
-  it("is the same with too few addresses for the memory of WebAssembly", { skip }, () => {
-    const printed = printedBy("sh", "-c", 'ulimit -v 4000000 && exec "$0" "$@"', process.execPath, ...script);
-    // Later versions of Node.js get by with fewer.
-    assert.match(printed, new RegExp(`^(undefined|function) ${slowCrc32c(noise)}$`));
+    const program = `import { readFileSync } from "node:fs";
+      import { crc32c, enableFolding } from "${new URL("../../../src/core/crc32c.js", import.meta.url).href}";
+      enableFolding();
+      console.log(typeof WebAssembly, String(crc32c(readFileSync(0))));`;
+    const args = ["--jitless", "--input-type=module", "--eval", program];
+    const printed = execFileSync(process.execPath, args, { input: noise, encoding: "utf8", stdio: "pipe" });
+    assert.equal(printed.trim(), `undefined ${slowCrc32c(noise)}`);
   });
 });

@@ -5,7 +5,7 @@ import { systemClock } from "../../../src/platform/clock.js";
 import { COMPLETE_KEYS, type LmdbStore } from "../../../src/platform/lmdb/binding.js";
 import { JobWrites } from "../../../src/platform/lmdb/job-writes.js";
 import { FORMAT_KEY } from "../../../src/platform/lmdb/layout.js";
-import { mapBytesWithin, openEnvironment } from "../../../src/platform/lmdb/open-environment.js";
+import { openEnvironment } from "../../../src/platform/lmdb/open-environment.js";
 import { DataFile } from "../../../src/platform/lmdb/preload/data-file.js";
 import { SlicedCommits } from "../../../src/platform/lmdb/sliced-commits.js";
 import { silentLogger } from "../../../src/platform/logger.js";
@@ -189,10 +189,3 @@ for (const [which, isSlow] of [
     assert.ok(slices.length <= 25, slices.join());
   });
 }
-
-test("the map begins small where the address space is limited", () => {
-  const limits = (soft: string) =>
-    `Max data size  5  5  bytes\nMax address space   ${soft}   unlimited   bytes\n`;
-  const isSmall = (text: string) => mapBytesWithin(text) === undefined;
-  assert.deepEqual([limits("4000000000"), limits("unlimited"), ""].map(isSmall), [true, false, false]);
-});

@@ -1,12 +1,20 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { DoubleReply, MapReply, OK, type Reply, SetReply, Slice } from "../../../src/commands/reply.js";
+import {
+  DoubleReply,
+  MapReply,
+  OK,
+  type Reply,
+  RetainedSlice,
+  SetReply,
+  Slice,
+} from "../../../src/commands/reply.js";
 import type { Args } from "../../../src/commands/types.js";
 import { latin1ToBytes } from "../../../src/core/bytes.js";
 import { MinikeyError } from "../../../src/core/errors.js";
 import { keyspaceId } from "../../../src/core/ids.js";
 import type { ReplySink, RequestContext } from "../../../src/node/protocol/database.js";
-import { execute, sliceBytes } from "../../../src/server/execute.js";
+import { copyReply, execute, sliceBytes } from "../../../src/server/execute.js";
 import { HandClock } from "../../support/hand-clock.js";
 import { MemoryDatabase } from "../../support/memory-database.js";
 
@@ -77,4 +85,10 @@ describe("execute", () => {
     const list = await execute(new LendingDatabase(() => [error]), CONTEXT, ["X"]);
     assert.deepEqual(list, [error]);
   });
+});
+
+it("a program is given a copy of a retained value, which a repeat may be answered with", () => {
+  const retained = new RetainedSlice(latin1ToBytes("value"), 0, 5);
+  (copyReply(retained, false) as Slice).bytes.fill(0);
+  assert.equal(retained.bytes.latin1Slice(), "value");
 });

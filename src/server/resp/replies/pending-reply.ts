@@ -1,7 +1,7 @@
 /**
  * A command that waits for its reply, or for its turn: replies are sent in the order of the commands, in
  * whatever order they come. A reply out of turn is kept as it is, unless it holds bytes, which are valid only
- * during the call: then a single value is copied, and anything else kept as it will be sent.
+ * during the call: then a single value is copied unless it is retained, and anything else kept as it will be sent.
  */
 
 import { type Reply, RetainedSlice, Slice, Status } from "../../../commands/reply.js";

@@ -34,13 +34,21 @@ test("room for the large replies of origins and clients is made once", (t) => {
   for (let sequence = 1; sequence <= 8; sequence += 1) {
     origin.replies.set(sequence, [OK, bytesReply(100_000)]);
     sessions.remember("client", sequence, bytesReply(100_000));
-    sessions.remember("other", sequence, [bytesReply(100_000)]);
   }
   const alloc = t.mock.fn(allocOwnBytes);
   const writer = new ByteWriter(0, alloc);
   sessions.encode(writer);
   assert.equal(alloc.mock.callCount(), 2);
   assert.ok(writer.bytes.length < 1.05 * writer.length);
+});
+
+test("short replies and lists are given no more room than doubling leaves", () => {
+  const sessions = new Sessions();
+  for (let i = 0; i < 20_000; i += 1) sessions.remember(`client ${i % 100}`, i, OK);
+  sessions.remember("other", 1, Array(50_000).fill(1));
+  const writer = new ByteWriter();
+  sessions.encode(writer);
+  assert.ok(writer.bytes.length <= 2 * writer.length);
 });
 
 test("an open session outlives any number of closed ones", () => {
