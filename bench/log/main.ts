@@ -9,8 +9,9 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { performance } from "node:perf_hooks";
 import { allocBytes } from "../../src/core/bytes.js";
-import { crc32c, crc32cByTable, enableFolding } from "../../src/core/crc32c.js";
+import { crc32c, crc32cByTable } from "../../src/core/crc32c.js";
 import { groupId, logIndex, replicaId, term } from "../../src/core/ids.js";
+import { enableFolding } from "../../src/platform/crc32c-fold.js";
 import { openDisk } from "../../src/platform/disk.js";
 import { systemRandom } from "../../src/platform/random.js";
 import { openLog } from "../../src/storage/log/open-log.js";
@@ -169,7 +170,7 @@ function benchChecksums(): void {
   }
 }
 
-enableFolding();
+await enableFolding();
 const parent = process.argv[2] ?? process.cwd();
 mkdirSync(parent, { recursive: true });
 const directory = mkdtempSync(join(parent, "log-bench-"));

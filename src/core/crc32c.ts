@@ -4,9 +4,9 @@
  * Polynomial 0x1EDC6F41, reflected 0x82F63B78, initial value and final inversion all ones: RFC 3720 §12.1 and
  * appendix B.4, where the test vectors come from. Computed sixteen bytes a step ("slicing", Kounavis and
  * Berry, "A Systematic Approach to Building High Performance, Software-based, CRC Generators", 2005): the
- * table's row k holds the effect of a byte followed by k zero bytes. Long inputs may be folded into short ones first.
+ * table's row k holds the effect of a byte followed by k zero bytes. Long inputs may be folded into short ones first
+ * (platform/crc32c-fold.ts).
  */
-import { type Fold, newFold, WORD_BYTES } from "./crc32c-fold.js";
 
 const POLYNOMIAL_REFLECTED = 0x82f63b78;
 const SLICES = 16;
@@ -14,17 +14,22 @@ const SLICES = 16;
 const SLICED_BYTES_MIN = 64;
 /** Fewer gain little by folding. */
 const FOLDED_BYTES_MIN = 16 * 1024;
+/** What is folded is a multiple of it. */
+export const WORD_BYTES = 16;
 
 const TABLE = buildTable();
+
+/**
+ * Gives a few kilobytes with the checksum of `message`, which is no shorter than these. `register` is added to its first four bytes,
+ * as a CRC's initial value is. The result is valid until the next call.
+ */
+export type Fold = (message: Uint8Array, register: number) => Uint8Array;
+
 /** One for the thread. It changes no checksum, only the time that one takes. */
 let fold: Fold | undefined;
 
-/**
- * Reserves gigabytes of addresses, as each memory of WebAssembly does. Not where those are limited: scripts would lack them, or V8
- * collects garbage for seconds before it gives up.
- */
-export function enableFolding(): void {
-  fold ??= newFold();
+export function useFold(make: () => Fold | undefined): void {
+  fold ??= make();
 }
 
 /**

@@ -4,7 +4,6 @@
 import { mkdir } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { performance } from "node:perf_hooks";
-import { enableFolding } from "../core/crc32c.js";
 import { MinikeyError } from "../core/errors.js";
 import type { NodeId } from "../core/ids.js";
 import { greetingOf } from "../node/cluster/formation/bootstrap.js";
@@ -14,8 +13,8 @@ import type { KnownMembers } from "../node/cluster/known-members.js";
 import { MinikeyNode } from "../node/node.js";
 import type { NodeOptions, NodeParts } from "../node/node-options.js";
 import { HOME_RULES } from "../node/replication/homes.js";
-import { isAddressSpaceLimited } from "../platform/address-space.js";
 import { systemClock } from "../platform/clock.js";
+import { enableFolding } from "../platform/crc32c-fold.js";
 import { DeflateCompressor } from "../platform/deflate.js";
 import { type DirectoryLock, lockDirectory } from "../platform/directory-lock.js";
 import { openDisk } from "../platform/disk.js";
@@ -122,7 +121,7 @@ export interface OpenNode {
  * `BAD_CONFIG`, `DATA_IN_USE`, `DATA_CORRUPT`, `DATA_NEWER`, `WRONG_CLUSTER`, `DISK_FAILED`.
  */
 export async function openNode(settings: NodeSettings): Promise<OpenNode> {
-  if (!(await isAddressSpaceLimited())) enableFolding();
+  await enableFolding();
   const advise = (error: unknown): never => {
     throw withAdvice(error, settings, adviceAtStart);
   };

@@ -3,8 +3,8 @@ import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { before, describe, it } from "node:test";
 import * as fc from "fast-check";
-import { crc32c, crc32cByTable, enableFolding } from "../../../src/core/crc32c.js";
-import { newFold, WORD_BYTES } from "../../../src/core/crc32c-fold.js";
+import { crc32c, crc32cByTable, useFold, WORD_BYTES } from "../../../src/core/crc32c.js";
+import { newFold } from "../../../src/platform/crc32c-fold.js";
 
 /** The definition, one bit at a time. */
 function slowCrc32c(bytes: Uint8Array): number {
@@ -66,7 +66,7 @@ describe("crc32c", () => {
 
 describe("crc32c of long inputs", () => {
   const noise = createHash("shake128", { outputLength: 200_000 }).digest();
-  before(enableFolding);
+  before(() => useFold(newFold));
 
   it("agrees with the bit-by-bit definition", () => {
     assert.equal(crc32c(noise), slowCrc32c(noise));
@@ -95,8 +95,9 @@ describe("crc32c of long inputs", () => {
 
   it("is the same without WebAssembly", () => {
     const program = `import { readFileSync } from "node:fs";
-      import { crc32c, enableFolding } from "${new URL("../../../src/core/crc32c.js", import.meta.url).href}";
-      enableFolding();
+      import { crc32c } from "${new URL("../../../src/core/crc32c.js", import.meta.url).href}";
+      import { enableFolding } from "${new URL("../../../src/platform/crc32c-fold.js", import.meta.url).href}";
+      await enableFolding();
       console.log(typeof WebAssembly, String(crc32c(readFileSync(0))));`;
     const args = ["--jitless", "--input-type=module", "--eval", program];
     const printed = execFileSync(process.execPath, args, { input: noise, encoding: "utf8", stdio: "pipe" });

@@ -11,20 +11,15 @@
  *
  * The loop is WebAssembly, for its vectors of 16 bytes (https://webassembly.github.io/spec/core/binary/).
  */
+import { type Fold, useFold, WORD_BYTES } from "../core/crc32c.js";
+import { isAddressSpaceLimited } from "./address-space.js";
 
-export const WORD_BYTES = 16;
 const DEGREE = 209;
 /** In words. */
 const DISTANCES = [144, 54, 39, 14, 0].map((exponent) => DEGREE - exponent);
 const REST_BYTES = DEGREE * WORD_BYTES;
 /** With the rest, it fits the processor's first cache, and so the module's one page of 64 KiB. */
 const STEP_BYTES = 24 * 1024;
-
-/**
- * `message`: whole words, and no shorter than what is returned. `register` is added to its first four bytes, as a CRC's initial
- * value is. The result is valid until the next call.
- */
-export type Fold = (message: Uint8Array, register: number) => Uint8Array;
 
 interface LoopExports {
   readonly memory: { readonly buffer: ArrayBuffer };
@@ -37,6 +32,14 @@ declare const WebAssembly: {
   readonly Module: new (source: Uint8Array) => object;
   readonly Instance: new (module: object) => { readonly exports: LoopExports };
 };
+
+/**
+ * For this thread. Not where addresses are limited, as each memory of WebAssembly reserves gigabytes of them: scripts would lack
+ * those, or V8 would collect garbage for seconds before it gives up.
+ */
+export async function enableFolding(): Promise<void> {
+  if (!(await isAddressSpaceLimited())) useFold(newFold);
+}
 
 /** Undefined where the loop cannot run. */
 export function newFold(): Fold | undefined {
@@ -83,11 +86,12 @@ const sized = (code: Code): Code => [...varint(code.length), ...code];
 const text = (name: string): Code => Array.from(name, (letter) => letter.charCodeAt(0));
 const list = (...items: Code[]): Code => [items.length, ...items.flat()];
 const section = (id: number, ...items: Code[]): Code => [id, ...sized(list(...items))];
+/** A load or store, so many words behind an address. */
+const access = (kind: number, words: number): Code => [VECTOR, kind, 0, ...varint(words * WORD_BYTES)];
 
 /** `do { word = memory[at]; memory[at + distance] ^= word; … } while ((at += 16) < endByte)` */
 function removeWordsCode(): Code {
   const [endByte, at, word] = [0, 1, 2];
-  const access = (kind: number, words: number): Code => [VECTOR, kind, 0, ...varint(words * WORD_BYTES)];
   const load = (words: number): Code => [LOCAL_GET, at, ...access(LOAD, words)];
   const store = (words: number, value: Code): Code => [LOCAL_GET, at, ...value, ...access(STORE, words)];
   return [
