@@ -242,4 +242,12 @@ export const REGRESSIONS: readonly Regression[] = [
     about:
       "a false alarm: a member that moves in a small sorted set counted as two writes (checks/state-safety)",
   },
+  {
+    seed: 116_001_808,
+    scenario: "any",
+    durationMs: 8_000,
+    clients: "library",
+    about:
+      "batches behind a lost one were refused for 12 s, until that was sent again (node/requests/writes)",
+  },
 ];

@@ -36,6 +36,7 @@ import {
   bytesToSend,
   Command,
   dropCommands,
+  markForResending,
   movedWrites,
   NEVER_SENT,
   requirePossible,
@@ -279,9 +280,7 @@ export class PartitionWriter {
       return;
     }
     if (result.status === "refused") {
-      // An earlier number is missing; that one is sent again, and this one after it. Other copies of this one
-      // may lie in a log yet: what is uncertain stays so.
-      batch.sentEpoch = NEVER_SENT;
+      markForResending(batch, this.#inFlight);
       return;
     }
     this.#isPressed = false;

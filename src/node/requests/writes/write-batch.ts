@@ -112,6 +112,21 @@ export function bytesToSend(batch: Batch): Bytes {
   return batch.data;
 }
 
+/** A batch that is refused though it was sent so much later than one before it has not merely overtaken that: it is lost, or its result. */
+const LOST_AFTER_MS = 100;
+
+/**
+ * The partition has `refused` a batch for want of an earlier number. It is to be sent again, behind those that seem lost. Other
+ * copies of it may lie in a log yet: what is uncertain stays so.
+ */
+export function markForResending(refused: Batch, inFlight: readonly Batch[]): void {
+  refused.sentEpoch = NEVER_SENT;
+  for (const batch of inFlight) {
+    const isEarlier = batch.session === refused.session && batch.sequence < refused.sequence;
+    if (isEarlier && refused.sentMs - batch.sentMs >= LOST_AFTER_MS) batch.sentEpoch = NEVER_SENT;
+  }
+}
+
 /** Of one that has a number, and that no leader can have proposed: from now on only the number is sent. */
 export function dropCommands(batch: Batch): void {
   batch.data = emptyBatch(readBatchHeader(batch.data));
