@@ -29,6 +29,7 @@ export class OfferedResults {
     const batch = writer.find(session, sequence);
     if (batch === undefined || this.#sources.get(batch) === from) return;
     this.#sources.set(batch, from);
+    batch.isFetching = true;
     const fetches = 1 + (this.#fetches.get(batch) ?? 0);
     this.#fetches.set(batch, fetches);
     this.fetcher.add(from, {
@@ -37,6 +38,7 @@ export class OfferedResults {
       onProgress: () => keepWaiting(batch, writer, fetches),
       onEnd: (replies) => {
         this.#sources.delete(batch);
+        batch.isFetching = false;
         if (Array.isArray(replies))
           writer.onResult({ session, sequence, status, replies: replies as readonly Reply[] });
         else batch.sentEpoch = NEVER_SENT;

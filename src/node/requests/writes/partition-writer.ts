@@ -28,6 +28,7 @@ import { BatchBuilder, refusalOfSize } from "./batch-builder.js";
 import { BatchWindow } from "./batch-window.js";
 import { ClosedSessions } from "./closed-sessions.js";
 import { LockPause } from "./lock-pause.js";
+import { markBeforeApplied, markBeforeRefused } from "./lost-batches.js";
 import { answerOverdue, markOverdue, unconfirmed } from "./overdue-writes.js";
 import { UnacknowledgedReplies } from "./unacknowledged-replies.js";
 import { WaitingBatches } from "./waiting-batches.js";
@@ -36,7 +37,6 @@ import {
   bytesToSend,
   Command,
   dropCommands,
-  markForResending,
   movedWrites,
   NEVER_SENT,
   requirePossible,
@@ -280,7 +280,7 @@ export class PartitionWriter {
       return;
     }
     if (result.status === "refused") {
-      markForResending(batch, this.#inFlight);
+      markBeforeRefused(batch, this.#inFlight);
       return;
     }
     this.#isPressed = false;
@@ -299,6 +299,7 @@ export class PartitionWriter {
     const { commands } = batch;
     requirePossible(result, batch, this.#inFlight);
     this.#window.onReplies(batch, result.replies);
+    if (batch !== this.#inFlight[0]) markBeforeApplied(batch, this.#inFlight);
     batch.isDone = true;
     if (this.#host.replica(this.group) === undefined)
       this.#host.laggingReplicas.noteWrittenElsewhere(this.group);

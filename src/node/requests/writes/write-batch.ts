@@ -71,6 +71,8 @@ export interface Batch {
   /** The writer's epoch when it was sent last. */
   sentEpoch: number;
   sentMs: number;
+  /** Its long replies are being fetched. */
+  isFetching: boolean;
   isDone: boolean;
 }
 
@@ -100,6 +102,7 @@ export function newBatch(
     refusal,
     sentEpoch: 0,
     sentMs: 0,
+    isFetching: false,
     isDone: false,
   };
 }
@@ -110,21 +113,6 @@ export function bytesToSend(batch: Batch): Bytes {
   // The bytes of an earlier sending may still lie in a log or a queue.
   if (batch.uncertain > 0) batch.data = copyBytes(batch.data);
   return batch.data;
-}
-
-/** A batch that is refused though it was sent so much later than one before it has not merely overtaken that: it is lost, or its result. */
-const LOST_AFTER_MS = 100;
-
-/**
- * The partition has `refused` a batch for want of an earlier number. It is to be sent again, behind those that seem lost. Other
- * copies of it may lie in a log yet: what is uncertain stays so.
- */
-export function markForResending(refused: Batch, inFlight: readonly Batch[]): void {
-  refused.sentEpoch = NEVER_SENT;
-  for (const batch of inFlight) {
-    const isEarlier = batch.session === refused.session && batch.sequence < refused.sequence;
-    if (isEarlier && refused.sentMs - batch.sentMs >= LOST_AFTER_MS) batch.sentEpoch = NEVER_SENT;
-  }
 }
 
 /** Of one that has a number, and that no leader can have proposed: from now on only the number is sent. */
