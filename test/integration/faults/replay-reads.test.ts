@@ -2,14 +2,14 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { listOf } from "../../../src/core/lists.js";
 import { withCluster } from "../../support/cluster.js";
-import { waitFor } from "../../support/wait.js";
+import { PATIENCE_MS, waitFor } from "../../support/wait.js";
 
 /** They take a replica many turns to apply. */
 const ADDITIONS = listOf(100, (i) => ["ZADD", "board", ...listOf(500, (j) => [`${j}`, `${i} ${j}`]).flat()]);
 
 test("after kill -9, stale reads do not go back to the last checkpoint", async () => {
   await withCluster({ partitions: 1 }, async (cluster) => {
-    const writer = await cluster.resp("n2");
+    const writer = await cluster.resp("n2", { replyTimeoutMs: PATIENCE_MS });
     await writer.pipeline([
       ["SET", "session", "open"],
       ...ADDITIONS,
