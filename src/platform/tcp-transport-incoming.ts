@@ -21,6 +21,7 @@ import {
   OTHER_SECRET,
 } from "./peer-security/handshake.js";
 import type { PeerProof, PeerSecurity } from "./peer-security/peer-security.js";
+import { EarlyFrames } from "./tcp-early-frames.js";
 import { QUESTION_TIMEOUT_MS, TEXT_BYTES_MAX } from "./tcp-question.js";
 import {
   ANYBODY,
@@ -83,6 +84,7 @@ export class IncomingConnection implements FrameSink {
   /** Why the peer was turned away; it may still read why. */
   #refusal: string | undefined;
   #peer: NodeId | undefined;
+  #early: EarlyFrames | undefined;
 
   constructor(socket: Socket, owner: IncomingOwner) {
     this.remote = `${socket.remoteAddress ?? "?"}:${socket.remotePort ?? "?"}`;
@@ -129,6 +131,16 @@ export class IncomingConnection implements FrameSink {
     if (refusal !== undefined) this.fail(refusal);
   }
 
+  /** The peer's frames wait for `handOut`, or for a bound of `EarlyFrames`. */
+  holdFrames(): void {
+    this.#early = new EarlyFrames(this.#owner.clock, () => this.handOut());
+  }
+
+  /** What has waited; later frames follow as they come. */
+  handOut(): void {
+    for (const frame of this.#takeEarly()) if (!this.#closed) this.onFrame(frame);
+  }
+
   /** Once a second. */
   tick(): void {
     this.#silentTicks += 1;
@@ -146,13 +158,15 @@ export class IncomingConnection implements FrameSink {
     this.#closed = true;
     this.#cancelTimeout?.();
     this.#cancelTimeout = undefined;
+    this.#takeEarly();
     this.#reader.close();
     this.#socket.destroy();
   }
 
   onFrame(frame: Bytes): void {
     const { hello } = this;
-    if (hello?.to !== ANYBODY) this.#owner.onIncomingFrame(this.#peer!, frame);
+    if (this.#early !== undefined) this.#early.add(frame);
+    else if (hello?.to !== ANYBODY) this.#owner.onIncomingFrame(this.#peer!, frame);
     else if (frame.length > TEXT_BYTES_MAX) this.fail("it asked a question beyond the size limit");
     else this.#owner.onQuestion(this, hello.greeting, frame.utf8Slice());
   }
@@ -167,6 +181,12 @@ export class IncomingConnection implements FrameSink {
     if (control === undefined) this.fail("it sent a malformed control frame");
     else if (control.kind === "ping") this.#answer(PONG_FRAME);
     else if (control.kind === "greeting") this.#onHello(control.hello);
+  }
+
+  #takeEarly(): readonly Bytes[] {
+    const frames = this.#early?.take() ?? [];
+    this.#early = undefined;
+    return frames;
   }
 
   #onData(chunk: Bytes): void {

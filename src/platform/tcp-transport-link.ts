@@ -60,6 +60,8 @@ const RETRY_MAX_MS = 500;
 const RETRY_SLOW_MS = 5_000;
 /** A connection that lasted this long was a good one: the next dial starts with the shortest delay again. */
 const STABLE_MS = 1_000;
+/** A connection that is not made by then has lost a packet, and the system waits a second or more to repeat that. */
+const CONNECT_STUCK_MS = 500;
 /** Handed to the system at once at most, so that a slow connection shows its progress. */
 const WRITE_BYTES_MAX = 1024 * 1024;
 /** With TLS every write ends later, also one to a dead peer: a smaller one is no sign of life. */
@@ -99,6 +101,7 @@ export class OutgoingLink implements FrameSink {
   /** The next dial, or the time-out of this one. */
   #cancelTimer: CancelTimer | undefined;
   #failedDials = 0;
+  #dialledMs = 0;
   #upSinceMs = 0;
   #silentTicks = 0;
   #opening: OpeningReader | DiallerHandshake | undefined;
@@ -129,6 +132,10 @@ export class OutgoingLink implements FrameSink {
 
   get isUp(): boolean {
     return this.#state === "up";
+  }
+
+  get isDialling(): boolean {
+    return this.#state === "dialling";
   }
 
   /** Which process was reached, as long as the link is up. */
@@ -172,10 +179,13 @@ export class OutgoingLink implements FrameSink {
     if (refusal !== undefined) this.fail(refusal, true);
   }
 
-  /** Dials now, when it only waits to do so. */
+  /** Dials now, when it only waits to do so, or for a connection that was asked for while the way was cut. */
   dial(): void {
-    if (this.#state !== "waiting") return;
-    this.#cancelTimer?.();
+    const isStuck =
+      this.#socket?.connecting === true &&
+      this.#owner.clock.monotonicMs() - this.#dialledMs >= CONNECT_STUCK_MS;
+    if (this.#state !== "waiting" && !isStuck) return;
+    this.#drop();
     this.#dial();
   }
 
@@ -274,6 +284,7 @@ export class OutgoingLink implements FrameSink {
   #dial(isPlain = false): void {
     const endpoint = splitAddress(this.address);
     this.#state = "dialling";
+    this.#dialledMs = this.#owner.clock.monotonicMs();
     this.#isPeerNew = false;
     this.#opening = undefined;
     this.#reader = new FrameReader(this);

@@ -6,6 +6,7 @@
  *   both are closed, and after `onDown` nothing of that peer is heard before it has greeted again. Closing one
  *   connection for the loss of the other cannot go round in circles: a side only does so while it is up, and it is
  *   not up again before a delay and a round trip, by when the news of the close has reached the other side.
+ * - A peer that is being dialled is heard once that is over, so that it can be answered (`EarlyFrames`).
  * - When a peer dials again before its old connection is known to be gone, the newest counts and the old one is
  *   closed without a word: its frames are lost, as frames under way are.
  * - The process that answers at a peer's address is the peer. While it is up, others that claim its name are
@@ -238,6 +239,7 @@ export class TcpTransport implements Transport, LinkOwner, IncomingOwner {
     this.#dialProblems.delete(link.peer);
     this.#logger.info("connected to a peer", { peer: link.peer, address: link.address });
     this.#events!.onUp(link.peer);
+    incoming?.handOut();
   }
 
   onLinkDown(link: OutgoingLink, reason: string): void {
@@ -251,6 +253,7 @@ export class TcpTransport implements Transport, LinkOwner, IncomingOwner {
   }
 
   onDialFailed(link: OutgoingLink, reason: string, lasting: boolean): void {
+    this.#incoming.get(link.peer)?.handOut();
     let known = this.#dialProblems.get(link.peer);
     if (known === undefined) this.#dialProblems.set(link.peer, (known = new Set()));
     if (known.has(reason)) return;
@@ -277,7 +280,9 @@ export class TcpTransport implements Transport, LinkOwner, IncomingOwner {
     this.#incoming.set(peer, connection);
     this.onHello(hello, connection.key);
     // Who dials us is there: no need to wait out the delay.
-    this.#links.get(peer)?.dial();
+    const link = this.#links.get(peer);
+    link?.dial();
+    if (link?.isDialling === true && this.#incoming.get(peer) === connection) connection.holdFrames();
   }
 
   onIncomingFrame(from: NodeId, frame: Bytes): void {
