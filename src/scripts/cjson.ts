@@ -368,7 +368,8 @@ class Decoder {
 
 export function decodeJson(stack: LuaStack, settings: JsonSettings): number {
   if (stack.top !== 1) stack.fail("bad argument #1 to 'decode' (expected 1 argument)");
-  const text = stack.latin1At(1);
+  const { bytes, start, end } = stack.checkString(1);
+  const text = bytes.latin1Slice(start, end);
   // As a string of C, it ends at a NUL.
   const nulAt = text.indexOf("\0");
   if (text.length >= 2 && (nulAt === 0 || nulAt === 1))

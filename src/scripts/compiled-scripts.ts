@@ -2,6 +2,7 @@
 import type { Bytes } from "../core/bytes.js";
 import { MinikeyError } from "../core/errors.js";
 import { SizedCache } from "../core/sized-cache.js";
+import type { Compiler } from "./compiler.js";
 import { sha1Hex } from "./host.js";
 import { readShebang, type ScriptFlags } from "./shebang.js";
 import { type LuaStack, REGISTRY } from "./state.js";
@@ -24,14 +25,16 @@ interface Compiled {
 
 export class CompiledScripts {
   readonly #stack: LuaStack;
+  readonly #compiler: Compiler;
   readonly #byName = new SizedCache<string, Compiled>({
     sizeBytesMax: SOURCE_BYTES_MAX,
     sizeOf: ({ sizeBytes }) => sizeBytes,
     onForgotten: ({ place }) => this.#stack.letGo(place),
   });
 
-  constructor(stack: LuaStack) {
+  constructor(stack: LuaStack, compiler: Compiler) {
     this.#stack = stack;
+    this.#compiler = compiler;
   }
 
   /** Returns its SHA-1. Throws `SYNTAX` for what is no script. */
@@ -39,9 +42,9 @@ export class CompiledScripts {
     const name = sha1Hex(source);
     if (this.#byName.has(name)) return name;
     const { source: code, flags } = readShebang(source);
-    compile(this.#stack, code, CHUNK);
+    this.compile(code, CHUNK);
     this.#byName.add(name, { place: this.#stack.keep(), sizeBytes: source.length + SCRIPT_BYTES, flags });
-    this.#stack.collect();
+    if (this.#stack.isCollectionDue) this.#stack.collectAll();
     return name;
   }
 
@@ -64,21 +67,21 @@ export class CompiledScripts {
   flush(): void {
     this.#byName.clear();
   }
-}
 
-/** Puts the function on top. Throws `MinikeyError`. */
-export function compile(stack: LuaStack, source: Bytes, chunk: string): void {
-  const { lua, state } = stack;
-  if (source[0] === COMPILED) throw noScript("user_script:1: unexpected symbol near 'char(27)'");
-  const at = lua.malloc(source.length + 1);
-  if (at === 0) throw noMemoryLeft();
-  source.copy(stack.heap, at, 0, source.length);
-  const status = lua.luaL_loadbuffer(state, at, source.length, stack.nameOf(chunk));
-  lua.free(at);
-  if (status === 0) return;
-  const problem = stack.latin1At(-1);
-  stack.pop();
-  throw noScript(problem);
+  /** Puts the function on top, and does not keep it. Throws `MinikeyError`. */
+  compile(source: Bytes, chunk: string): void {
+    const stack = this.#stack;
+    if (source[0] === COMPILED) throw noScript("user_script:1: unexpected symbol near 'char(27)'");
+    const at = stack.lua.malloc(source.length + 1);
+    if (at === 0) throw noMemoryLeft();
+    source.copy(stack.heap, at, 0, source.length);
+    const isCompiled = this.#compiler.compile(at, at + source.length, stack.nameOf(chunk));
+    stack.lua.free(at);
+    if (isCompiled) return;
+    const problem = stack.latin1At(-1);
+    stack.pop();
+    throw noScript(problem);
+  }
 }
 
 export const unknownScript = (): MinikeyError =>

@@ -15,7 +15,8 @@ import { latin1ToBytes } from "../core/bytes.js";
 import { MinikeyError } from "../core/errors.js";
 import type { Work } from "../core/work.js";
 import { JsonState } from "./cjson-instances.js";
-import { CHUNK, CompiledScripts, compile } from "./compiled-scripts.js";
+import { CHUNK, CompiledScripts } from "./compiled-scripts.js";
+import { Compiler } from "./compiler.js";
 import { type Callee, type Caller, Host, SteppedCommand } from "./host.js";
 import { poppingReply } from "./long-replies.js";
 import { boundPatterns } from "./patterns.js";
@@ -58,6 +59,8 @@ export class RunningScript implements Caller, Pausing {
   readonly made: Made = { values: 0, sizeBytes: 0 };
   protocol: Protocol = 2;
   looks = 0;
+  /** How often all garbage had been collected at its start. Undefined before that, and once it is let go. */
+  collections: number | undefined = undefined;
   /** Undefined before its start, and after its end. */
   thread: LuaThread | undefined = undefined;
   call: PausedCall | undefined = undefined;
@@ -100,13 +103,18 @@ export class LuaEngine {
 
   /** `nowMs`: a clock that does not go back. */
   static async load(nowMs: () => number): Promise<LuaEngine> {
-    const lua = await loadLua();
-    return new LuaEngine(new LuaStack(lua, lua.luaL_newstate()), nowMs);
+    let engine: LuaEngine | undefined;
+    const lua = await loadLua((state, sizeBytes) => {
+      if (engine !== undefined && engine.#running !== undefined) engine.#pauses.onCopy(state, sizeBytes);
+    });
+    engine = new LuaEngine(new LuaStack(lua, lua.luaL_newstate()), nowMs);
+    return engine;
   }
 
   private constructor(stack: LuaStack, nowMs: () => number) {
     const { lua } = stack;
-    this.compiled = new CompiledScripts(stack);
+    const compiler = new Compiler(stack, nowMs);
+    this.compiled = new CompiledScripts(stack, compiler);
     this.#stack = stack;
     this.#nowMs = nowMs;
     this.#main = stack.state;
@@ -124,13 +132,15 @@ export class LuaEngine {
     boundPatterns(stack, stopScript);
     boundPositions(stack);
     boundUnpack(stack);
-    boundTableLoops(stack);
+    boundTableLoops(stack, () => this.#pauses.pauseBehind());
+    stack.pushFunction(compiler.loadString);
+    stack.setField(GLOBALS, "loadstring");
     new Host(stack, this.#pauses, {
       caller: () => this.#caller,
       carryOut: (args) => this.#carryOut(args),
     }).push();
     stack.setField(GLOBALS, "host");
-    compile(stack, latin1ToBytes(PRELUDE), "=prelude");
+    this.compiled.compile(latin1ToBytes(PRELUDE), "=prelude");
     if (lua.lua_pcall(stack.state, 0, 2, 0) !== 0) throw new MinikeyError("INTERNAL", stack.latin1At(-1));
     this.#locateError = stack.keep();
     this.#shown = stack.keep();
@@ -155,6 +165,11 @@ export class LuaEngine {
 
   /** Nothing is kept of it. */
   giveUp(script: RunningScript): void {
+    this.#letGo(script);
+    this.#collectBehind(script);
+  }
+
+  #letGo(script: RunningScript): void {
     script.thread?.giveUp();
     script.call?.giveUp();
     for (const place of script.lists ?? []) this.#stack.letGo(place);
@@ -174,13 +189,25 @@ export class LuaEngine {
     } catch (error) {
       stack.lua.stackRestore(before);
       stack.state = this.#main;
-      this.giveUp(script);
+      this.#letGo(script);
       throw reasonOf(error);
     } finally {
       this.#running = undefined;
       stack.state = this.#main;
-      stack.collect();
+      this.#collectBehind(script);
     }
+  }
+
+  /** A collection during its life has counted its values as lasting. Once they are garbage, no other might ever be due. */
+  #collectBehind(script: RunningScript): void {
+    const stack = this.#stack;
+    if (script.thread === undefined && script.collections !== undefined) {
+      if (script.collections !== stack.collections) stack.forgetCollection();
+      script.collections = undefined;
+    }
+    if (!stack.isCollectionDue) return;
+    this.#clearLists();
+    stack.collectAll();
   }
 
   #resume(script: RunningScript): Reply | undefined {
@@ -246,6 +273,7 @@ export class LuaEngine {
   /** Gives the script a thread, with its function on top. */
   #start(script: RunningScript): LuaThread {
     const { name, keys, args } = script.callee;
+    script.collections = this.#stack.collections;
     const thread = this.#enterThread(script);
     this.#setList("KEYS", keys);
     this.#setList("ARGV", args);
@@ -273,6 +301,17 @@ export class LuaEngine {
       stack.setItem(-2, i + 1);
     }
     stack.setField(-2, name);
+    stack.pop();
+  }
+
+  /** A script may have put anything into them. One that has paused keeps its own. */
+  #clearLists(): void {
+    const stack = this.#stack;
+    stack.lua.lua_rawgeti(stack.state, REGISTRY, this.#shown);
+    for (const name of LISTS) {
+      stack.pushBoolean(false);
+      stack.setField(-2, name);
+    }
     stack.pop();
   }
 

@@ -36,6 +36,7 @@ export function boundPatterns(stack: LuaStack, stop: () => never): void {
     const search = lua.__indirect_function_table.get(pointer) as (state: number) => number;
     stack.pushFunction(() => {
       if (name === "find" || name === "match") clampPosition(stack, 3);
+      else if (name === "gsub") clampPosition(stack, 4);
       const steps = guessSteps(stack, name);
       if (steps > STEPS_A_LOOK) stack.onWork();
       if (steps > GUESSED_STEPS_MAX) rehearse(stack, name, stepCounter(stack, stop));

@@ -13,6 +13,8 @@ import { addFunction } from "./wasm.js";
 export const NEVER = Number.POSITIVE_INFINITY;
 /** Of Lua's instructions, between two looks at the clock. Few, since one of them may go through megabytes. */
 const INSTRUCTIONS_A_LOOK = 200;
+/** Whatever makes long strings copies them: `..`, `upper`, `concat`, `format`. So much is worth a look of its own. */
+const COPIED_BYTES_A_LOOK = 512 * 1024;
 const MASK_COUNT = 8;
 const NO_THREAD = 0;
 
@@ -38,6 +40,7 @@ export class Pauses {
   #isAtOnce = false;
   #untilMs = NEVER;
   #pausable = NO_THREAD;
+  #copiedBytes = 0;
 
   /** `script`: the one that runs. */
   constructor(stack: LuaStack, nowMs: () => number, script: () => Pausing) {
@@ -53,6 +56,7 @@ export class Pauses {
     this.#isAtOnce = pauseAtMs === NEVER;
     this.pauseAtMs = pauseAtMs;
     this.#untilMs = untilMs;
+    this.#copiedBytes = 0;
   }
 
   /** Ends the script when its time is over. Returns the time. */
@@ -111,6 +115,13 @@ export class Pauses {
   pauseBehind(): void {
     const { state } = this.#stack;
     if (this.isStepOver && this.#mayPause(state)) this.lookAfter(state, 1);
+  }
+
+  onCopy(state: number, sizeBytes: number): void {
+    this.#copiedBytes += sizeBytes;
+    if (this.#copiedBytes < COPIED_BYTES_A_LOOK) return;
+    this.#copiedBytes = 0;
+    this.lookAfter(state, 1);
   }
 
   #onHook(state: number): undefined {

@@ -28,7 +28,14 @@ end
 
 local function safe_next(t, k) return raw_next(protected[t] or t, k) end
 next = safe_next
-function pairs(t) return protected[t] and safe_next or raw_next, t, nil end
+local function refuse_table(name, ...)
+  local got = select("#", ...) == 0 and "no value" or type((...))
+  error("bad argument #1 to '" .. name .. "' (table expected, got " .. got .. ")", 3)
+end
+function pairs(t)
+  if type(t) ~= "table" then refuse_table("pairs", t) end
+  return protected[t] and safe_next or raw_next, t, nil
+end
 
 function rawset(t, k, v)
   if protected[t] then error("Attempt to modify a readonly table", 0) end
@@ -38,10 +45,7 @@ end
 -- Reading a global that is not there is an error, so scripts ask for one with this.
 function globals.rawget(...)
   local t, k = ...
-  if type(t) ~= "table" then
-    local got = select("#", ...) == 0 and "no value" or type(t)
-    error("bad argument #1 to 'rawget' (table expected, got " .. got .. ")", 2)
-  end
+  if type(t) ~= "table" then refuse_table("rawget", ...) end
   if k == nil and select("#", ...) < 2 then error("bad argument #2 to 'rawget' (value expected)", 2) end
   return rawget(protected[t] or t, k)
 end
@@ -109,6 +113,7 @@ function collectgarbage(what, ...)
   -- C reads no further than to a zero.
   if type(what) == "string" then what = match(what, "^%Z*") end
   if what == "stop" or what == "setpause" or what == "setstepmul" then return 0 end
+  may_pause()
   return raw_collectgarbage(what, ...)
 end
 

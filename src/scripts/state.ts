@@ -72,6 +72,8 @@ export class LuaStack {
   #heap: Bytes;
   /** When all garbage was collected last. */
   #collectedBytes = 0;
+  /** How often that was done. */
+  collections = 0;
   /** Of the script that runs. */
   made: Made = { values: 0, sizeBytes: 0 };
   /** Looks at the clock. */
@@ -135,13 +137,19 @@ export class LuaStack {
   }
 
   /** Where Lua's own collector, which works step by step, has not kept up. */
-  collect(): void {
-    if (this.usedBytes >= this.#collectedBytes + GARBAGE_BYTES_MAX) this.collectAll();
+  get isCollectionDue(): boolean {
+    return this.usedBytes >= this.#collectedBytes + GARBAGE_BYTES_MAX;
   }
 
   collectAll(): void {
     this.lua.lua_gc(this.state, GC.collect, 0);
     this.#collectedBytes = this.usedBytes;
+    this.collections += 1;
+  }
+
+  /** What the last collection has left may be garbage now. */
+  forgetCollection(): void {
+    this.#collectedBytes = 0;
   }
 
   /** A value is made in JavaScript. Throws when a script has made too much. */

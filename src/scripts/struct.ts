@@ -1,5 +1,5 @@
 /** `struct`: values as C lays them out. Source: Roberto Ierusalimschy's library, 0.2, as Redis has it. */
-import { allocBytes, type Bytes, concatBytes, copyBytes, latin1ToBytes } from "../core/bytes.js";
+import { allocBytes, type Bytes, concatBytes, copyBytes } from "../core/bytes.js";
 import { type LuaStack, TYPES } from "./state.js";
 
 /** Of C's types, on the machines that Redis runs on. */
@@ -145,20 +145,22 @@ function popSize(stack: LuaStack, bottom: number): number {
 /** `struct.unpack(format, text, position)`; behind the values, where the next would be. */
 export function unpackStruct(stack: LuaStack): number {
   const format = textArg(stack, 1);
-  const data = latin1ToBytes(textArg(stack, 2));
+  // Where it lies: scripts go through a long text a few bytes at a time.
+  const { start, end } = stack.checkString(2);
   // What is missing has a type below that of nil.
   let at = stack.typeAt(3) > TYPES.nil ? Math.trunc(stack.checkNumber(3)) - 1 : 0;
   if (!(at >= 0)) stack.fail("bad argument #3 to 'unpack' (offset must be 1 or greater)");
   const before = stack.top;
   const sizeOf = (kind: string): number => {
     if (kind === "c") return popSize(stack, before);
-    const end = data.indexOf(0, at);
-    return end === -1 ? stack.fail("unfinished string in data") : end - at + 1;
+    // Lua keeps a zero behind each string.
+    const zeroAt = start + at < end ? stack.heap.indexOf(0, start + at) : end;
+    return zeroAt === end ? stack.fail("unfinished string in data") : zeroAt - start - at + 1;
   };
   for (const { kind, size, isLittle, padding } of optionsOf(stack, format, sizeOf, at)) {
     at += padding;
-    if (at + size > data.length) stack.fail("bad argument #2 to 'unpack' (data string too short)");
-    const bytes = copyBytes(data, at, at + size);
+    if (start + at + size > end) stack.fail("bad argument #2 to 'unpack' (data string too short)");
+    const bytes = copyBytes(stack.heap, start + at, start + at + size);
     at += size;
     if (stack.lua.lua_checkstack(stack.state, 2) === 0) stack.fail("too many results");
     if (kind === "x") continue;

@@ -20,6 +20,8 @@ const UNCHECKED_SORT_BYTES_MAX = 8 * 1024 * 1024;
 const SHORT_STRING_BYTES = 64;
 /** Of strings whose lengths are added up, between two looks at the clock. */
 const LENGTHS_PER_CHECK = 4_096;
+/** A script may pause behind a sort of more items. */
+const SORTED_ITEMS_PER_CHECK = 1_024;
 /** Where `sizearray` lies in a `Table` with pointers of 32 bits (Lua 5.1.5, `lobject.h`). */
 const ARRAY_SIZE_AT = 28;
 
@@ -27,7 +29,7 @@ const ARRAY_SIZE_AT = 28;
  * Replaces these functions of the table `table`. For `insert` the prelude calls `table.make_insert(readonly)`: the keys of
  * `readonly` are the tables that no script may change.
  */
-export function boundTableLoops(stack: LuaStack): void {
+export function boundTableLoops(stack: LuaStack, pauseBehind: () => void): void {
   stack.getField(GLOBALS, "table");
   const [insert, remove] = [stack.cFunctionIn("insert"), stack.cFunctionIn("remove")];
   const checkedInsert = stack.pointerTo(() => {
@@ -51,7 +53,9 @@ export function boundTableLoops(stack: LuaStack): void {
     } else {
       watchCallback(stack, watched);
     }
-    return sort(stack.state);
+    sort(stack.state);
+    if (stack.lua.lua_objlen(stack.state, 1) > SORTED_ITEMS_PER_CHECK) pauseBehind();
+    return 0;
   });
   stack.setField(-2, "sort");
   stack.pushFunction(() => {

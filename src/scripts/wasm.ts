@@ -57,7 +57,6 @@ type LuaFunction =
   | "luaL_argerror"
   | "luaL_checklstring"
   | "luaL_checknumber"
-  | "luaL_loadbuffer"
   | "luaL_ref"
   | "luaL_unref"
   | "luaL_where"
@@ -78,6 +77,7 @@ type LuaFunction =
   | "lua_iscfunction"
   | "lua_isnumber"
   | "lua_lessthan"
+  | "lua_load"
   | "lua_newthread"
   | "lua_next"
   | "lua_objlen"
@@ -122,7 +122,14 @@ export const isTrap = (error: unknown): error is Error => error instanceof WebAs
 const NOT_THERE = -52;
 const refuse = (): number => NOT_THERE;
 
-function importsFor(lua: () => LuaExports): WasmImports {
+/** Lua has copied so much in the thread `state`. It is amid its work: only its hook may be set. */
+export type OnCopy = (state: number, sizeBytes: number) => void;
+
+const NO_THREAD = 0;
+
+function importsFor(lua: () => LuaExports, onCopy: OnCopy): WasmImports {
+  /** Lua has a `setjmp` wherever it enters a thread, with that as the first argument. */
+  let running = NO_THREAD;
   /** By their place in the table, which is slow to ask. */
   const functions = new Map<number, Call>();
   const env: Record<string, (...args: number[]) => number | undefined> = {
@@ -130,12 +137,16 @@ function importsFor(lua: () => LuaExports): WasmImports {
       const { stackSave, stackRestore, setThrew, __indirect_function_table: table } = lua();
       const stack = stackSave();
       if (!functions.has(index)) functions.set(index, table.get(index) as Call);
+      const outer = running;
+      running = a;
       try {
         functions.get(index)?.(a, b);
       } catch (error) {
         stackRestore(stack);
         if (error !== LONG_JUMP) throw error;
         setThrew(1, 0);
+      } finally {
+        running = outer;
       }
       return undefined;
     },
@@ -145,8 +156,10 @@ function importsFor(lua: () => LuaExports): WasmImports {
     exit() {
       throw new LuaEnded("Lua has ended");
     },
+    /** From 512 bytes on. */
     emscripten_memcpy_js(to, from, sizeBytes) {
       new Uint8Array(lua().memory.buffer).copyWithin(to, from, from + sizeBytes);
+      if (running !== NO_THREAD) onCopy(running, sizeBytes);
       return undefined;
     },
     /** Returns 0 when there is to be no more memory: Lua then says so. */
@@ -181,12 +194,12 @@ function hashingAllBytes(module: Buffer): Buffer {
   return module;
 }
 
-export async function loadLua(): Promise<LuaExports> {
+export async function loadLua(onCopy: OnCopy): Promise<LuaExports> {
   const loaded: { lua?: LuaExports } = {};
   const imports = importsFor(() => {
     if (loaded.lua === undefined) throw new MinikeyError("INTERNAL", "Lua is not loaded yet");
     return loaded.lua;
-  });
+  }, onCopy);
   const { instance } = await WebAssembly.instantiate(hashingAllBytes(await readFile(MODULE)), imports);
   const lua = instance.exports as unknown as LuaExports;
   loaded.lua = lua;

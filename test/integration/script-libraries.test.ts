@@ -129,6 +129,25 @@ return redis.call('time','x')
 return redis.call('echo')
 `);
 
+const ARGUMENTS = lines(String.raw`
+return {string.gsub('aaa','a','b',1e10)}
+return {string.gsub('aaa','a','b',math.huge)}
+return cjson.decode(redis.call('get','none'))
+return cjson.decode(12)
+for k in pairs(nil) do end
+for k in pairs('text') do end
+return (rawget())
+return {loadstring('return +')}
+return {loadstring('return +','name')}
+return loadstring('return ...')(7)
+return {struct.unpack('s','abc')}
+return {struct.unpack('ss','a\0bc\0')}
+return {struct.unpack('s','a\0',3)}
+return {struct.unpack('>I2','abc',3)}
+return {struct.unpack('c2',1234,2)}
+local s,at,sum,n=('abcd'):rep(200),1,0 while at<=#s do n,at=struct.unpack('<I4',s,at) sum=sum+n end return sum
+`);
+
 describe("scripts beside redis-server", { skip: skipWithoutRedis() }, () => {
   const clock = systemClock();
   let server: RespServer;
@@ -168,6 +187,8 @@ describe("scripts beside redis-server", { skip: skipWithoutRedis() }, () => {
   it("decode numbers that JSON does not have, unless told not to", (t) => compare(t, DECODED_NUMBERS));
 
   it("unpack MessagePack in steps", (t) => compare(t, CMSGPACK));
+
+  it("take and refuse the arguments of Lua's functions alike", (t) => compare(t, ARGUMENTS));
 
   it("return RESP3's types", (t) => compare(t, TYPED_TABLES));
 

@@ -7,7 +7,7 @@ import { TooLongForTurn } from "../../../src/commands/script-runner.js";
 import { Draft } from "../../../src/commands/transactions/draft.js";
 import { StagedView } from "../../../src/commands/transactions/staged-view.js";
 import { makeArgs } from "../../../src/commands/types.js";
-import { latin1ToBytes } from "../../../src/core/bytes.js";
+import { type Bytes, latin1ToBytes } from "../../../src/core/bytes.js";
 import { listOf } from "../../../src/core/lists.js";
 import { atOnce, type Work } from "../../../src/core/work.js";
 import { LuaScripts } from "../../../src/scripts/scripts.js";
@@ -272,6 +272,77 @@ test("it does not pause while it has half of all memory; garbage does not count"
   assert.equal(turnsWith(15), 1);
   assert.ok(turnsWith(15, `${SPIN} t = nil for _ = 1, 3e6 do end`) > 1, "it has let go of it");
   assert.ok([11, 2].every((held) => turnsWith(held) > 1));
+});
+
+const endOf = (steps: Work<Reply>): string => String(shown(atOnce(steps)));
+
+const MEGABYTE = "local s = ('x'):rep(1e3):rep(1e3)";
+const ITEMS = "local t = {} for i = 1, 2e3 do t[i] = ('x'):rep(500) .. i end";
+
+for (const [before, call] of [
+  [MEGABYTE, "s:upper()"],
+  [MEGABYTE, "s:reverse()"],
+  [MEGABYTE, "s .. i"],
+  [MEGABYTE, "('%s!'):format(s)"],
+  [ITEMS, "table.concat(t)"],
+  ["local t = {} for i = 1, 2e3 do t[i] = i end", "table.sort(t)"],
+  ["", "collectgarbage()"],
+]) {
+  test(`it pauses behind each long call, however few instructions lie between: ${call}`, async () => {
+    const { begin } = await open(1);
+    const turnsOf = (times: number): number =>
+      inTurns([begin(`${before} for i = 1, ${times} do local _ = ${call} end`).steps()]).turns;
+    assert.ok(turnsOf(21) - turnsOf(1) >= 20);
+  });
+}
+
+test("in a coroutine, where it cannot pause, it is stopped behind the long call that ends its time", async () => {
+  const { begin } = await open(100);
+  const loop = `local s = ARGV[1] coroutine.wrap(function() for i = 1, 20 do s:upper() end end)()`;
+  assert.match(endOf(begin(loop, "k", "x".repeat(600_000)).steps()), /ran for longer than/);
+});
+
+for (const table of ["{}", "ARGV"]) {
+  test(`all memory is there for the next script when one has filled it: ${table}`, async () => {
+    const { begin } = await open(1 / 8);
+    // It tries to pause, and so collects, when it has nearly all.
+    const filling = `${MEGABYTE} s = s:rep(4) local t = ${table}
+      for i = 1, 1e3 do t[i] = s .. i if i == 58 then for _ = 1, 4e5 do end end end`;
+    assert.match(endOf(begin(filling).steps()), /not enough memory/);
+    assert.equal(begin("return #ARGV[1]", "k", "x".repeat(5e6)).run(), 5e6);
+  });
+
+  test(`and when one is killed while it holds much: ${table}`, async () => {
+    const { begin, scripts } = await open(1 / 8);
+    const steps = begin(
+      `${MEGABYTE} local t = ${table} for i = 1, 100 do t[i] = s .. i end while true do end`,
+    ).steps();
+    for (let i = 0; i < 300; i += 1) steps.next();
+    scripts.kill();
+    assert.match(endOf(steps), /killed by user/);
+    assert.ok(Number(begin("return collectgarbage('count')").run()) < 10_000);
+  });
+}
+
+test("a long text is compiled for two seconds at most, and a short one however long it takes", async () => {
+  const { begin, scripts } = await open(700);
+  const sourceOf = (lines: number): string => `local a = 0\n${"a = a + 1\n".repeat(lines)} return a`;
+  scripts.load(latin1ToBytes(sourceOf(6_000)));
+  assert.throws(() => begin(sourceOf(10_000)), /Error compiling script .* more than 2000 ms to compile/);
+  const quick = await open(1 / 64);
+  assert.equal(quick.begin(sourceOf(10_000)).run(), 10_000);
+  assert.equal(quick.begin("return loadstring(ARGV[1])()", "k", sourceOf(10_000)).run(), 10_000);
+  const slow = await open(200);
+  const loading = slow.begin("return loadstring(ARGV[1])()", "k", sourceOf(20_000));
+  assert.match(endOf(loading.steps()), /ran for longer than/);
+});
+
+test("struct.unpack reads a long text where it lies", async (t) => {
+  const { begin } = await open(1 / 64);
+  const script = begin("return {struct.unpack('Bs', ARGV[1], 99997)}", "k", `${"x".repeat(99_999)}\0`);
+  const slicing = t.mock.method(Buffer.prototype as Bytes, "latin1Slice");
+  assert.deepEqual(script.run(), [120, "xx", 100_001]);
+  assert.ok(slicing.mock.calls.every(({ result }) => String(result).length < 1_000));
 });
 
 test("an error after a pause names its line, and a script cannot pause by itself", async () => {
