@@ -9,7 +9,7 @@ import { DISK_FAULTS } from "./disk-faults.js";
 import { EVENTUAL_FAULTS } from "./eventual-faults.js";
 import type { Fault, Strike } from "./fault.js";
 import { MOVE_FAULTS } from "./move-faults.js";
-import { CONGEST, NETWORK_FAULTS } from "./network-faults.js";
+import { CONGEST, HALF_CONNECT, NETWORK_FAULTS } from "./network-faults.js";
 import { CLOCK_FAULTS, PROCESS_FAULTS, SPECIAL_FAULTS, STALLED_STOP } from "./process-faults.js";
 
 export const ALL_FAULTS: readonly Fault[] = [
@@ -22,6 +22,7 @@ export const ALL_FAULTS: readonly Fault[] = [
   ...SPECIAL_FAULTS,
   CONGEST,
   STALLED_STOP,
+  HALF_CONNECT,
 ];
 
 export interface PlannedFault {

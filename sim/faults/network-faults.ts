@@ -155,6 +155,20 @@ export const CONGEST: Fault = {
   },
 };
 
+export const HALF_CONNECT: Fault = {
+  name: "half-connect",
+  about: "connections break, and come back in one direction long before the other",
+  needsPeers: true,
+  isSpecial: true,
+  strike({ cluster, sim, others, random, heal }) {
+    const isOutgoing = random.chance(0.5);
+    const hit = random.chance(0.5) ? others : others.slice(0, 1);
+    const { network } = cluster.world;
+    for (const { id } of hit) heal(isOutgoing ? network.holdDial(sim.id, id) : network.holdDial(id, sim.id));
+    return isOutgoing ? `${sim.id} cannot answer ${names(hit)}` : `${names(hit)} cannot answer ${sim.id}`;
+  },
+};
+
 export const NETWORK_FAULTS: readonly Fault[] = [
   LOSE,
   DELAY,

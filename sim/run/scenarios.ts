@@ -4,7 +4,7 @@ import { DISK_FAULTS } from "../faults/disk-faults.js";
 import { EVENTUAL_FAULTS } from "../faults/eventual-faults.js";
 import { ALL_FAULTS } from "../faults/faults.js";
 import { MOVE_FAULTS } from "../faults/move-faults.js";
-import { NETWORK_FAULTS } from "../faults/network-faults.js";
+import { HALF_CONNECT, NETWORK_FAULTS } from "../faults/network-faults.js";
 import { CLOCK_FAULTS, PROCESS_FAULTS, STALLED_STOP } from "../faults/process-faults.js";
 import { ALL_WORKLOADS } from "../workloads/all.js";
 import type { SimulationOptions } from "./plan.js";
@@ -20,7 +20,7 @@ const EVENTUAL = ALL_WORKLOADS.filter(
   ({ isEventual, isSpecial }) => isEventual === true && isSpecial !== true,
 );
 /** A stalled stop is aimed at the writers of strong keyspaces. */
-const FAULTS_OF_EVENTUAL = ALL_FAULTS.filter((fault) => fault !== STALLED_STOP);
+const FAULTS_OF_EVENTUAL = ALL_FAULTS.filter((fault) => fault !== STALLED_STOP && fault !== HALF_CONNECT);
 const THREE_HOURS_MS = 3 * 3_600_000;
 const TYPES = ["hashes", "lists", "sets", "sorted-sets"];
 const MOVES: Partial<SimulationOptions> = {
@@ -53,6 +53,10 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
   congestion: {
     about: "heartbeats and answers wait behind large frames, while nodes and connections fail",
     options: { nodes: 3, faults: ["congest", "crash", "pause", "partition", "one-way"] },
+  },
+  reconnects: {
+    about: "nodes hear peers that they cannot answer yet",
+    options: { faults: ["half-connect", "crash", "reset"] },
   },
   crashes: { about: "processes die, stop and stand still", options: { faults: namesOf(PROCESS_FAULTS) } },
   stops: {

@@ -4,6 +4,7 @@
  * - `cut`: no connection, in either direction, until healed.
  * - `stall`: nothing gets through in one direction, while the connection stands: as when packets are lost one
  *   way. What was sent meanwhile arrives when the direction is healed, or is lost with the connection.
+ * - `holdDial`: after a break one node is heard again, and cannot be answered yet.
  * - weather: frames are lost one by one, take longer, and Raft's messages come twice or out of order.
  */
 import { type Bytes, concatBytes } from "../../src/core/bytes.js";
@@ -92,6 +93,8 @@ class Path {
   /** Why nothing arrives, and since when. */
   stalls = new Set<symbol>();
   stalledMs = 0;
+  /** Why `from` does not begin to send on a new connection. */
+  heldDials = new Set<symbol>();
 
   constructor(from: NodeId, to: NodeId, link: Link) {
     this.from = from;
@@ -217,6 +220,17 @@ export class Network {
     this.#disconnect(a, b);
   }
 
+  /** Breaks a connection. It comes back for `to`; `from` hears that, and cannot send until this is undone. */
+  holdDial(from: NodeId, to: NodeId): Undo {
+    const { heldDials } = this.#path(from, to);
+    const cause = Symbol("held dial");
+    heldDials.add(cause);
+    this.#disconnect(from, to);
+    return () => {
+      heldDials.delete(cause);
+    };
+  }
+
   /** Changes what becomes of all frames; returns what undoes it. */
   addWeather(weather: Weather): Undo {
     this.#weather.add(weather);
@@ -231,6 +245,7 @@ export class Network {
     for (const path of this.#allPaths()) {
       path.link.cuts = new Set();
       path.stalls = new Set();
+      path.heldDials = new Set();
     }
     for (const path of [...this.#waiting.keys()]) this.#release(path);
   }
@@ -308,6 +323,7 @@ export class Network {
   /** Once `node` knows where the peer is. */
   #beginSending({ senders }: Link, node: NodeId, peer: NodeId): void {
     if (senders.has(node) || this.#endpoints.get(node)?.peers.has(peer) !== true) return;
+    if (this.#path(node, peer).heldDials.size > 0) return;
     senders.add(node);
     this.#tell(node, (events) => events.onUp(peer));
   }

@@ -42,7 +42,7 @@ export interface PeerMessagesParts {
   readonly eventual: EventualNode;
   readonly backups: Pick<Backups, "onFrame" | "onDown">;
   readonly pubsub: Pick<PubSub, "onFrame" | "onReport" | "onUp" | "onDown">;
-  readonly waits: Pick<Waits, "onFrame" | "runSoon" | "onDown">;
+  readonly waits: Pick<Waits, "onFrame" | "onUp" | "onDown">;
   readonly latches: Pick<Latches, "onFrame" | "onDown">;
   readonly shipments: Pick<ShipmentServer, "onFrame" | "onDown">;
   readonly loadedScripts: Pick<LoadedScripts, "onFrame" | "onReport" | "onDown">;
@@ -99,7 +99,7 @@ export class PeerMessages implements TransportEvents {
     requests.onPeerUp(peer);
     eventual.onUp(peer);
     this.#parts.pubsub.onUp(peer);
-    this.#parts.waits.runSoon();
+    this.#parts.waits.onUp(peer);
   }
 
   onDown(peer: NodeId): void {

@@ -19,6 +19,7 @@ import { type OpenNode, openNode } from "./open-node.js";
 import { BlockedClients } from "./resp/blocked-clients.js";
 import { ClientBuffers } from "./resp/client-buffers.js";
 import { type LocalOutcome, withoutConnection } from "./resp/local/services.js";
+import { SharedPolls } from "./resp/local/shared-polls.js";
 import { LocalCommands } from "./resp/local-commands.js";
 import { PushEncoder } from "./resp/replies/push-encoder.js";
 import { Session } from "./resp/session.js";
@@ -130,6 +131,7 @@ export class EmbeddedCommands {
       clients: new Map(),
       clientBuffers: new ClientBuffers(new Map(), clock),
       blockedClients: new BlockedClients(),
+      polls: new SharedPolls(clock),
     });
   }
 

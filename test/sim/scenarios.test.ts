@@ -34,6 +34,7 @@ for (const name of [
   "catching-up",
   "clocks-ahead",
   "congestion",
+  "reconnects",
   "stops",
   "messages",
   "operators",

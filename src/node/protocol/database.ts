@@ -54,6 +54,8 @@ export interface RequestContext extends ReadOwner {
   ignoresVersions?: boolean;
   /** Its client has closed the connection, or its own side of it. What it has sent is carried out all the same. */
   hasClientLeft?: boolean;
+  /** Its writes return what was taken a moment ago: a full keyspace takes them, too. */
+  isPuttingBack?: boolean;
   /** The node's own: what of this context is under way. Left out by whoever makes the context. */
   order?: ContextOrder;
 }

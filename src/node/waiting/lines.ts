@@ -78,6 +78,10 @@ export class Lines {
     );
   }
 
+  hasClientsOf(node: NodeId): boolean {
+    return this.#places.has(node);
+  }
+
   /** Of that node's clients that wait here. */
   digestOf(node: NodeId): number {
     return this.#places.get(node)?.digest.value ?? 0;

@@ -39,7 +39,7 @@ export class Outbox {
     for (const [node, frames] of this.#queues) {
       if (node === self) continue;
       const hadRoom = this.#sendTo(node, frames);
-      // One that is down is told anew when it is back.
+      // When one that is down is back, each tells the other anew.
       if (frames.length === 0 || !this.#transport.isUp(node)) this.#queues.delete(node);
       else if (hadRoom) outcome = "more";
       else if (outcome === "done") outcome = "full";

@@ -348,6 +348,12 @@ export class Waits implements WaitControl {
 
   // --- Other nodes ---
 
+  /** It may have told of its clients while it could not be answered. Their turns are lost, and a reader would get no other. */
+  onUp(node: NodeId): void {
+    if (this.#lines.hasClientsOf(node)) this.#tell(node, { kind: "anew" });
+    this.runSoon();
+  }
+
   onDown(node: NodeId): void {
     this.#outbox.take(node);
     this.#informed.delete(node);

@@ -33,6 +33,7 @@ import { Connection } from "./connection.js";
 import type { ClientSocket, ConnectionHost, ConnectionLimits } from "./connection-host.js";
 import type { Forwarded } from "./forwarded.js";
 import { type LocalReply, type LocalServices, type Settings, withoutConnection } from "./local/services.js";
+import { SharedPolls } from "./local/shared-polls.js";
 import { LocalCommands } from "./local-commands.js";
 import { ByteBudget } from "./parsing/byte-budget.js";
 import { PutBack } from "./put-back.js";
@@ -240,6 +241,7 @@ export class Connections implements ConnectionHost {
       clients: this.#connections,
       clientBuffers: new ClientBuffers(this.#connections, this.clock),
       blockedClients: this.blockedClients,
+      polls: new SharedPolls(this.clock),
     };
     this.#local = new LocalCommands(services);
     this.#staleSubscribers = new StaleShardSubscribers(services);

@@ -33,7 +33,8 @@ export class PutBack {
   /** `from`: of the client that has gone. */
   add(from: RequestContext, words: readonly (string | Bytes)[]): void {
     const { keyspace, number } = from;
-    const context: RequestContext = { keyspace, number, readLevel: "default", writeLevel: "default" };
+    const levels = { readLevel: "default", writeLevel: "default" } as const;
+    const context: RequestContext = { keyspace, number, ...levels, isPuttingBack: true };
     const untilMs = this.#host.clock.monotonicMs() + GIVE_UP_MS;
     this.#pending += 1;
     this.#try(context, words, untilMs);

@@ -69,7 +69,7 @@ export class CommandGate {
     if (needs !== undefined && !this.#parts.versions.mayClientsUse(KNOWN_SINCE[needs])) {
       return this.#notYet(needs === "transactions" ? "MULTI and WATCH" : name, KNOWN_SINCE[needs]);
     }
-    if (route?.keyspace.storage === "memory") {
+    if (route?.keyspace.storage === "memory" && context.isPuttingBack !== true) {
       const refusal = this.#parts.memoryLimit.refusalOf(spec, args, route.keyspace);
       if (refusal !== undefined) return refusal;
     }

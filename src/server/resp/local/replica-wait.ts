@@ -5,11 +5,12 @@ import type { CancelTimer } from "../../../ports/clock.js";
 import { type Blocked, unblocked } from "../blocked-clients.js";
 import type { Session } from "../session.js";
 import type { LocalServices } from "./services.js";
+import { type Obstacle, POLL_MS } from "./shared-polls.js";
 
-type Host = Pick<LocalServices, "clock" | "blockedClients">;
+type Host = Pick<LocalServices, "clock" | "blockedClients" | "polls">;
 
-/** Between two tries, as while a node is away. */
-const RETRY_MS = 200;
+/** What has come of a try. While an obstacle is there, a further one would be in vain. */
+export type Tried = "done" | "not-yet" | Obstacle;
 
 export class ReplicaWait implements Blocked {
   readonly #host: Host;
@@ -18,6 +19,8 @@ export class ReplicaWait implements Blocked {
   #resolve: (error: MinikeyError | undefined) => void = () => undefined;
   #cancelTimeout: CancelTimer | undefined;
   #isLastTry = false;
+  /** Ends the wait for an obstacle to go. */
+  #wake: (() => void) | undefined;
 
   /** As soon as the command is read: from then on it is noticed when the client goes. */
   constructor(host: Host, session: Session) {
@@ -37,7 +40,7 @@ export class ReplicaWait implements Blocked {
    * Until a try says that it has all, or the wait has ended otherwise. Resolves with the client's error, if it is to get one.
    * `timeoutMs`: 0 for no limit.
    */
-  async repeat(timeoutMs: number, tryOnce: () => Promise<boolean>): Promise<MinikeyError | undefined> {
+  async repeat(timeoutMs: number, tryOnce: () => Promise<Tried>): Promise<MinikeyError | undefined> {
     const { clock, blockedClients } = this.#host;
     if (this.#session.blocked !== this) return await this.#ended;
     blockedClients.all.add(this);
@@ -49,11 +52,22 @@ export class ReplicaWait implements Blocked {
     return await this.#ended;
   }
 
-  async #keepTrying(tryOnce: () => Promise<boolean>): Promise<void> {
+  async #keepTrying(tryOnce: () => Promise<Tried>): Promise<void> {
     while (this.isWaiting) {
-      if ((await tryOnce()) || this.#isLastTry) this.#end();
-      else await pause(this.#host.clock, RETRY_MS);
+      const tried = await tryOnce();
+      if (tried === "done" || this.#isLastTry) this.#end();
+      else if (tried === "not-yet") await pause(this.#host.clock, POLL_MS);
+      else if (this.isWaiting) await this.#outlast(tried);
     }
+  }
+
+  async #outlast(obstacle: Obstacle): Promise<void> {
+    let cancel = (): void => undefined;
+    await new Promise<void>((wake) => {
+      this.#wake = wake;
+      cancel = this.#host.polls.wait(obstacle, wake);
+    });
+    cancel();
   }
 
   abandon(): void {
@@ -68,6 +82,7 @@ export class ReplicaWait implements Blocked {
   /** It is answered after one more try: another node could not tell which writes were meant. */
   leave(): void {
     this.#isLastTry = true;
+    this.#wake?.();
   }
 
   unblock(isError: boolean): void {
@@ -80,6 +95,7 @@ export class ReplicaWait implements Blocked {
     this.#host.blockedClients.all.delete(this);
     this.#host.blockedClients.withTimeout.delete(this);
     this.#cancelTimeout?.();
+    this.#wake?.();
     this.#resolve(error);
   }
 }

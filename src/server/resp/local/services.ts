@@ -20,6 +20,7 @@ import type { InTurn } from "../replies/in-turn.js";
 import type { Session } from "../session.js";
 import type { SubscriptionsHost } from "../subscriptions.js";
 import type { LocalBreaks } from "./local-breaks.js";
+import type { SharedPolls } from "./shared-polls.js";
 
 /** A connection as commands see it. */
 export interface Client {
@@ -91,6 +92,7 @@ export interface LocalServices {
   readonly clients: ReadonlyMap<number, Client>;
   readonly clientBuffers: ClientBuffers;
   readonly blockedClients: BlockedClients;
+  readonly polls: SharedPolls;
 }
 
 /** Undefined when the client gets no reply. A promise holds up the connection's later commands. */

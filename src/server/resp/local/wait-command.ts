@@ -21,7 +21,7 @@ import {
 import { presentId } from "../../public-keyspaces.js";
 import { goesByItself } from "../leaving.js";
 import type { Session, Written } from "../session.js";
-import { ReplicaWait } from "./replica-wait.js";
+import { ReplicaWait, type Tried } from "./replica-wait.js";
 import type { Client, LocalHandler, LocalServices } from "./services.js";
 
 /** Of the connection's writes to one keyspace at one level, beside the first. */
@@ -119,12 +119,22 @@ async function awaitConfirmations(services: LocalServices, client: Client, deman
     const written = await Promise.all(session.written.map((one) => confirmed(services, one, wanted)));
     // Behind the wait there may be further writes.
     if (wait.isWaiting) session.replaceWritten(written.flat());
-    return !lacksCopies(services, session, wanted);
+    return outcomeOfTry(services, [...session.written], wanted);
   });
   // What stands behind it may rest on these copies, and its client may be dead.
   if (session.context.hasClientLeft === true && lacksCopies(services, session, wanted)) client.finish();
   if (error !== undefined) throw error;
   return countCopies(services, session, wanted);
+}
+
+function outcomeOfTry({ database }: LocalServices, written: readonly Written[], wanted: number): Tried {
+  const lacking = (): Copies[] =>
+    copiesOf(database.status(), written).filter((one) => fallsShort(one, wanted));
+  const isInVain = (all: readonly Copies[]): boolean =>
+    all.length > 0 && all.every((one) => !one.areAllThere);
+  const now = lacking();
+  if (!isInVain(now)) return now.length === 0 ? "done" : "not-yet";
+  return { name: JSON.stringify([written, wanted]), isGone: () => !isInVain(lacking()) };
 }
 
 /** The same writes, which are answered: as of level `all` once all replicas have confirmed them, none without their keyspace. */

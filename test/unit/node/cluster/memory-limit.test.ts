@@ -1,8 +1,10 @@
 /** One node of three is full, and another one is asked. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { newContext } from "../../../../sim/cluster/client.js";
 import { MinikeyError } from "../../../../src/core/errors.js";
-import { ask, outcomeOf, pass, startedCluster } from "../scenario.js";
+import { PutBack } from "../../../../src/server/resp/put-back.js";
+import { ask, outcomeOf, pass, startedCluster, until } from "../scenario.js";
 
 async function clusterWith(consistency: "strong" | "eventual", replicas = 3) {
   const cluster = await startedCluster();
@@ -14,6 +16,7 @@ async function clusterWith(consistency: "strong" | "eventual", replicas = 3) {
   const fast = node.keyspaceByName("fast") ?? assert.fail();
   return {
     cluster,
+    keyspace: fast.id,
     setFullness: async (index: number, part: number): Promise<void> => {
       (cluster.nodes[index].memoryEngine ?? assert.fail()).fullness = () => part;
       await pass(cluster, 200);
@@ -63,6 +66,22 @@ test("a command goes by what it does, also where its flags do not tell", async (
   ]) {
     assert.equal(await outcome(line), "done", line);
   }
+});
+
+test("what was popped for a client that has gone is put back into a full keyspace", async () => {
+  const { cluster, keyspace, setFullness, outcome } = await clusterWith("strong");
+  const [sim] = cluster.nodes;
+  assert(sim.node !== undefined && sim.process !== undefined);
+  await setFullness(0, 1);
+  const putBack = new PutBack({
+    database: sim.node,
+    clock: sim.process.clock,
+    logger: { error: assert.fail },
+  });
+  putBack.add(newContext({ keyspace }), ["LPUSH", "jobs", "job"]);
+  await until(cluster, "it is back", () => putBack.pending === 0);
+  assert.equal(await ask(cluster, sim, ["LLEN", "jobs"], { keyspace }), 1);
+  assert.equal(await outcome("LPUSH jobs other"), "OUT_OF_MEMORY");
 });
 
 test("a full node without a replica of the keyspace holds up nothing", async () => {

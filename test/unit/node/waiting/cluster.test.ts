@@ -5,7 +5,7 @@ import { newContext, plain } from "../../../../sim/cluster/client.js";
 import type { SimCluster, SimNode } from "../../../../sim/cluster/cluster.js";
 import { NOTHING_WATCHED, transactionWords } from "../../../../sim/workloads/transfers.js";
 import type { Message } from "../../../../src/codec/raft-types.js";
-import { ProtocolReply } from "../../../../src/commands/reply.js";
+import { PairsReply, ProtocolReply } from "../../../../src/commands/reply.js";
 import { COMMANDS } from "../../../../src/commands/table.js";
 import { makeArgs } from "../../../../src/commands/types.js";
 import { memberNumberOf } from "../../../../src/core/ids.js";
@@ -103,6 +103,28 @@ test("a client whose time ends while it is held back gets its element", async ()
   await ask(cluster, cluster.nodes[0], ["RPUSH", "jobs", ...elements]);
   await until(cluster, "all are answered", () => answers.length === elements.length);
   assert.deepEqual(new Set(answers), new Set(elements.map((element) => ["jobs", element])));
+});
+
+test("nobody is forgotten who has told a leader that could not answer yet", async () => {
+  const cluster = await startedCluster({ nodes: 4, replicas: 3, partitions: 1 });
+  await pass(cluster, 5_000);
+  const leader = leaderOf(cluster, "events");
+  const { replicas } = leader.node?.status().partitions[0] ?? assert.fail();
+  const own = cluster.nodes.find(({ id }) => replicas.every(({ node }) => node !== id)) ?? assert.fail();
+  const answers: unknown[] = [];
+  wait(own, ["XREAD", "BLOCK", "0", "STREAMS", "events", "0"], (answer) =>
+    answers.push(answer instanceof PairsReply ? plain(answer.pairs.flat()) : answer),
+  );
+  wait(own, ["BLPOP", "jobs", "0"], (answer) => answers.push(answer));
+  await pass(cluster, 1_000);
+  const heal = cluster.world.network.holdDial(leader.id, own.id);
+  await ask(cluster, leader, ["XADD", "events", "1-1", "a", "b"]);
+  await ask(cluster, leader, ["RPUSH", "jobs", "job"]);
+  await pass(cluster, 500);
+  assert.deepEqual(answers, []);
+  heal();
+  await until(cluster, "both are served", () => answers.length === 2);
+  assert.deepEqual(answers.map(String).sort(), ["events,1-1,a,b", "jobs,job"]);
 });
 
 test("nobody is forgotten whose element is pushed to the old partition while new ones take over", async () => {

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import type { SimCluster } from "../../../../sim/cluster/cluster.js";
 import { RedisConnections } from "../../../../sim/library/redis-connection.js";
 import { nodeId } from "../../../../src/core/ids.js";
+import { listOf } from "../../../../src/core/lists.js";
 import { Requests } from "../../../../src/node/requests/requests.js";
 import { IN_SHORT_RUNS } from "../../../support/long-tests.js";
 import { replies } from "../../node/connections.js";
@@ -117,6 +118,30 @@ test("WAIT does not count on level quorum for an eventual write that has not rea
   const [written, count] = (await say("SET a 2", "WAIT 1 500")) as unknown[];
   assert.ok(written instanceof Error);
   assert.equal(count, 0);
+});
+
+test("clients in WAIT cost no more than one while a node is away, and are answered when it is back", async (t) => {
+  const cluster = await startedCluster({ partitions: 1 });
+  await pass(cluster, 5_000);
+  const [own, , third] = cluster.nodes;
+  cluster.crash(third);
+  await pass(cluster, 3_000);
+  const connections = new RedisConnections(cluster);
+  connections.heal();
+  const clients = listOf(100, () => connections.open(own));
+  await pass(cluster, 500);
+  const waits = clients.map(async (client, i) => {
+    await client.send(["SET", `k${i}`, "v"], 60_000);
+    return await client.send(["WAIT", "2", i === 0 ? "2000" : "0"], 60_000);
+  });
+  await pass(cluster, 1_000);
+  const status = t.mock.method(own.node ?? assert.fail(), "status");
+  await pass(cluster, 2_000);
+  assert.ok(status.mock.callCount() < clients.length, `${status.mock.callCount()} looks at the cluster`);
+  status.mock.restore();
+  await outcomeOf(cluster, "it starts", cluster.start(third));
+  const counts = await outcomeOf(cluster, "all are answered", Promise.all(waits));
+  assert.deepEqual(counts, [1, ...listOf(clients.length - 1, () => 2)]);
 });
 
 test("WAIT counts FLUSHALL in keyspaces that are not selected", async () => {
