@@ -95,9 +95,9 @@ export class IncomingConnection implements FrameSink {
     this.#cancelTimeout = owner.clock.after(OPENING_TIMEOUT_MS, () => this.fail("it did not greet in time"));
     if (owner.security === undefined) this.#read(socket);
     else socket.once("data", (chunk: Buffer) => this.#onFirstData(socket, chunk));
-    socket.on("end", () => this.fail("the peer closed the connection"));
-    socket.on("error", (error) => this.fail(error.message));
-    socket.on("close", () => this.fail("the connection was closed"));
+    socket.on("end", () => this.#onLost("the peer closed the connection"));
+    socket.on("error", (error) => this.#onLost(error.message));
+    socket.on("close", () => this.#onLost("the connection was closed"));
   }
 
   get peer(): NodeId | undefined {
@@ -183,6 +183,12 @@ export class IncomingConnection implements FrameSink {
     else if (control.kind === "greeting") this.#onHello(control.hello);
   }
 
+  /** What has arrived whole is heard: it may be the last words of a peer that stops. */
+  #onLost(reason: string): void {
+    this.handOut();
+    this.fail(reason);
+  }
+
   #takeEarly(): readonly Bytes[] {
     const frames = this.#early?.take() ?? [];
     this.#early = undefined;
@@ -222,9 +228,11 @@ export class IncomingConnection implements FrameSink {
     const encrypted = encryptIncoming(socket, security.secretOf);
     this.#socket = encrypted;
     this.#isEncrypted = true;
-    encrypted.on("error", () => this.fail(this.#peer === undefined ? OTHER_SECRET : "the encryption failed"));
-    encrypted.on("end", () => this.fail("the peer closed the connection"));
-    encrypted.on("close", () => this.fail("the connection was closed"));
+    encrypted.on("error", () =>
+      this.#onLost(this.#peer === undefined ? OTHER_SECRET : "the encryption failed"),
+    );
+    encrypted.on("end", () => this.#onLost("the peer closed the connection"));
+    encrypted.on("close", () => this.#onLost("the connection was closed"));
     encrypted.once("secure", () => {
       if (this.#closed) return;
       this.#opening = this.#expectProof(bindingOf(encrypted));
@@ -325,6 +333,8 @@ export class IncomingConnection implements FrameSink {
   }
 
   #onHello(hello: Hello): void {
+    // Frames are judged by the greeting before them.
+    this.handOut();
     if (hello.greeting.nodeId !== this.#peer) this.fail(`it changed its name to ${hello.greeting.nodeId}`);
     else this.check(hello);
     if (this.#closed) return;

@@ -20,6 +20,8 @@ export class Compiler {
   #end = 0;
   /** Undefined before the first piece of a long text. */
   #untilMs: number | undefined;
+  /** Of the script that has asked. */
+  #scriptUntilMs = Number.POSITIVE_INFINITY;
   #isLate = false;
 
   constructor(stack: LuaStack, nowMs: () => number) {
@@ -29,9 +31,9 @@ export class Compiler {
   }
 
   /** The text and its name lie in Lua's memory. Puts the function on top; or, and returns false, why there is none. */
-  compile(start: number, end: number, name: number): boolean {
+  compile(start: number, end: number, name: number, scriptUntilMs = Number.POSITIVE_INFINITY): boolean {
     const stack = this.#stack;
-    this.#begin(start, end);
+    this.#begin(start, end, scriptUntilMs);
     const status = stack.lua.lua_load(stack.state, this.#reader, 0, name);
     if (!this.#isLate) return status === 0;
     stack.pop();
@@ -39,20 +41,22 @@ export class Compiler {
     return false;
   }
 
-  /** `loadstring(text, name)` */
-  readonly loadString = (stack: LuaStack): number => {
+  /** `loadstring(text, name)` of a script that is stopped at `untilMs`. */
+  loadString(untilMs: number): number {
+    const stack = this.#stack;
     const { start, end } = stack.checkString(1);
     // What is missing has a type below that of nil.
     const name = stack.typeAt(2) > TYPES.nil ? stack.checkString(2).start : start;
-    const isCompiled = this.compile(start, end, name);
+    const isCompiled = this.compile(start, end, name, untilMs);
     if (end - start > PIECE_BYTES) stack.onWork();
     if (isCompiled) return 1;
     stack.pushNil();
     stack.lua.lua_insert(stack.state, -2);
     return 2;
-  };
+  }
 
-  #begin(start: number, end: number): void {
+  #begin(start: number, end: number, scriptUntilMs: number): void {
+    this.#scriptUntilMs = scriptUntilMs;
     this.#at = start;
     this.#end = end;
     this.#untilMs = undefined;
@@ -65,7 +69,7 @@ export class Compiler {
     const sizeBytes = Math.min(leftBytes, this.#untilMs === undefined ? FIRST_PIECE_BYTES : PIECE_BYTES);
     if (sizeBytes < leftBytes) {
       const nowMs = this.#nowMs();
-      this.#untilMs ??= nowMs + COMPILING_MS_MAX;
+      this.#untilMs ??= Math.min(nowMs + COMPILING_MS_MAX, this.#scriptUntilMs);
       this.#isLate = nowMs > this.#untilMs;
     }
     if (sizeBytes === 0 || this.#isLate) return 0;

@@ -61,6 +61,8 @@ export class RunningScript implements Caller, Pausing {
   looks = 0;
   /** How often all garbage had been collected at its start. Undefined before that, and once it is let go. */
   collections: number | undefined = undefined;
+  /** By how much its steps have made Lua grow. */
+  grownBytes = 0;
   /** Undefined before its start, and after its end. */
   thread: LuaThread | undefined = undefined;
   call: PausedCall | undefined = undefined;
@@ -130,10 +132,10 @@ export class LuaEngine {
       lua.lua_pcall(stack.state, 0, 0, 0);
     }
     boundPatterns(stack, stopScript);
-    boundPositions(stack);
+    boundPositions(stack, (sizeBytes) => this.#pauses.onCopy(stack.state, sizeBytes));
     boundUnpack(stack);
     boundTableLoops(stack, () => this.#pauses.pauseBehind());
-    stack.pushFunction(compiler.loadString);
+    stack.pushFunction(() => compiler.loadString(this.#pauses.untilMs));
     stack.setField(GLOBALS, "loadstring");
     new Host(stack, this.#pauses, {
       caller: () => this.#caller,
@@ -181,6 +183,7 @@ export class LuaEngine {
   #advance(script: RunningScript, pauseAtMs: number, untilMs: number): Reply | undefined {
     const stack = this.#stack;
     const before = stack.lua.stackSave();
+    const { usedBytes } = stack;
     this.#running = script;
     this.#pauses.begin(pauseAtMs, untilMs);
     stack.made = script.made;
@@ -194,6 +197,7 @@ export class LuaEngine {
     } finally {
       this.#running = undefined;
       stack.state = this.#main;
+      script.grownBytes += Math.max(0, stack.usedBytes - usedBytes);
       this.#collectBehind(script);
     }
   }
@@ -202,7 +206,7 @@ export class LuaEngine {
   #collectBehind(script: RunningScript): void {
     const stack = this.#stack;
     if (script.thread === undefined && script.collections !== undefined) {
-      if (script.collections !== stack.collections) stack.forgetCollection();
+      if (script.collections !== stack.collections) stack.discount(script.grownBytes, PAUSED_BYTES_MAX);
       script.collections = undefined;
     }
     if (!stack.isCollectionDue) return;

@@ -6,7 +6,7 @@
  */
 import { asBytes, type Bytes } from "../core/bytes.js";
 import { Malformed, PatternSearch } from "./pattern-search.js";
-import { clampPosition } from "./positions.js";
+import { clampPosition, wrapCount } from "./positions.js";
 import { GLOBALS, type LuaStack, TYPES } from "./state.js";
 
 /** Of the worst case, as it is guessed from lengths: a search with no more than these is left to Lua alone. */
@@ -36,7 +36,7 @@ export function boundPatterns(stack: LuaStack, stop: () => never): void {
     const search = lua.__indirect_function_table.get(pointer) as (state: number) => number;
     stack.pushFunction(() => {
       if (name === "find" || name === "match") clampPosition(stack, 3);
-      else if (name === "gsub") clampPosition(stack, 4);
+      else if (name === "gsub") wrapCount(stack, 4);
       const steps = guessSteps(stack, name);
       if (steps > STEPS_A_LOOK) stack.onWork();
       if (steps > GUESSED_STEPS_MAX) rehearse(stack, name, stepCounter(stack, stop));

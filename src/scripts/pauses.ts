@@ -13,7 +13,7 @@ import { addFunction } from "./wasm.js";
 export const NEVER = Number.POSITIVE_INFINITY;
 /** Of Lua's instructions, between two looks at the clock. Few, since one of them may go through megabytes. */
 const INSTRUCTIONS_A_LOOK = 200;
-/** Whatever makes long strings copies them: `..`, `upper`, `concat`, `format`. So much is worth a look of its own. */
+/** Long strings are copied when they are made, as by `..`, `upper` or `concat`. So much is worth a look of its own. */
 const COPIED_BYTES_A_LOOK = 512 * 1024;
 const MASK_COUNT = 8;
 const NO_THREAD = 0;
@@ -57,6 +57,10 @@ export class Pauses {
     this.pauseAtMs = pauseAtMs;
     this.#untilMs = untilMs;
     this.#copiedBytes = 0;
+  }
+
+  get untilMs(): number {
+    return this.#untilMs;
   }
 
   /** Ends the script when its time is over. Returns the time. */

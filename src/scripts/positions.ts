@@ -19,15 +19,25 @@ export function clampPosition(stack: LuaStack, i: number): void {
   stack.lua.lua_replace(stack.state, i);
 }
 
-/** Replaces `string.sub` and `string.byte`. */
-export function boundPositions(stack: LuaStack): void {
+/** The argument `i` of the function that runs: a count, of which Redis keeps the low 32 bits. */
+export function wrapCount(stack: LuaStack, i: number): void {
+  const count = stack.numberAt(i);
+  if (!(Math.abs(count) > POSITION_MAX && Math.abs(count) < BEYOND_64_BITS)) return;
+  stack.pushNumber(count | 0);
+  stack.lua.lua_replace(stack.state, i);
+}
+
+/** Replaces `string.sub` and `string.byte`. `onCut` is told the length of each part: Lua hashes it, also where it copies nothing. */
+export function boundPositions(stack: LuaStack, onCut: (sizeBytes: number) => void): void {
   stack.getField(GLOBALS, "string");
   for (const name of ["sub", "byte"]) {
     const own = stack.cFunctionIn(name);
     stack.pushFunction(() => {
       clampPosition(stack, 2);
       clampPosition(stack, 3);
-      return own(stack.state);
+      const results = own(stack.state);
+      if (name === "sub") onCut(stack.lua.lua_objlen(stack.state, -1));
+      return results;
     });
     stack.setField(-2, name);
   }

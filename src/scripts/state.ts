@@ -147,9 +147,9 @@ export class LuaStack {
     this.collections += 1;
   }
 
-  /** What the last collection has left may be garbage now. */
-  forgetCollection(): void {
-    this.#collectedBytes = 0;
+  /** So much of what the last collection has left may be garbage now, and all beyond `lastingBytesMax` is. */
+  discount(sizeBytes: number, lastingBytesMax: number): void {
+    this.#collectedBytes = Math.min(lastingBytesMax, Math.max(0, this.#collectedBytes - sizeBytes));
   }
 
   /** A value is made in JavaScript. Throws when a script has made too much. */

@@ -131,6 +131,8 @@ return redis.call('echo')
 
 const ARGUMENTS = lines(String.raw`
 return {string.gsub('aaa','a','b',1e10)}
+return {string.gsub('aaa','a','b',2^31)}
+return {string.gsub('aaa','a','b',2^32+2)}
 return {string.gsub('aaa','a','b',math.huge)}
 return cjson.decode(redis.call('get','none'))
 return cjson.decode(12)

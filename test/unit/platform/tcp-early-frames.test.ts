@@ -3,7 +3,7 @@ import dns from "node:dns";
 import { describe, it, type TestContext } from "node:test";
 import { nodeId } from "../../../src/core/ids.js";
 import { EARLY_BYTES_MAX, EARLY_FRAMES_MAX, EARLY_MS_MAX } from "../../../src/platform/tcp-early-frames.js";
-import { PING_FRAME } from "../../../src/platform/tcp-transport-opening.js";
+import { encodeGreetingFrame, PING_FRAME } from "../../../src/platform/tcp-transport-opening.js";
 import { greetingOf } from "../../contract/transport.js";
 import { patternBytes } from "../../support/pattern.js";
 import { encodeFrames, helloOf, listenRaw, RawPeer } from "../../support/raw-peer.js";
@@ -55,6 +55,19 @@ describe("the TCP transport, and a peer whose own connection comes up first", ()
     const { a, dialled } = await halfConnected(t);
     dialled.socket.destroy();
     await until(() => a.frames.length === FRAMES.length, "it is heard");
+  });
+
+  it("hears its last words when it stops", async (t) => {
+    const { a, dialler } = await halfConnected(t);
+    dialler.socket.end();
+    await until(() => a.frames.length === FRAMES.length, "it is heard");
+  });
+
+  it("hears its frames before a greeting that follows them", async (t) => {
+    const { a, dialler } = await halfConnected(t);
+    dialler.control(encodeGreetingFrame(helloOf(greetingOf("b", { stage: "fresh" }), { sequence: 2 })));
+    await until(() => a.greetings.length === 2, "it has greeted anew");
+    assert.deepEqual(a.log, ["greeting b formed", "frame b", "frame b", "greeting b fresh"]);
   });
 
   it("hears it when the dial takes too long", async (t) => {

@@ -49,7 +49,7 @@ async function open(msALook = 1 / 8) {
     const steps = (view = newView()): Work<Reply> => view.running(scripts.steps(number, view, args));
     return { number, run, steps };
   };
-  return { scripts, logger, newView, begin };
+  return { scripts, logger, newView, begin, nowMs: () => timeMs };
 }
 
 /** A step of each in turn, until all have ended. */
@@ -283,6 +283,7 @@ for (const [before, call] of [
   [MEGABYTE, "s:upper()"],
   [MEGABYTE, "s:reverse()"],
   [MEGABYTE, "s .. i"],
+  [`${MEGABYTE} local kept = s:sub(2)`, "s:sub(2)"],
   [MEGABYTE, "('%s!'):format(s)"],
   [ITEMS, "table.concat(t)"],
   ["local t = {} for i = 1, 2e3 do t[i] = i end", "table.sort(t)"],
@@ -324,17 +325,37 @@ for (const table of ["{}", "ARGV"]) {
   });
 }
 
+test("scripts that end beside one that holds much cause no collections of their own", async (t) => {
+  const { begin } = await open(1 / 8);
+  const spinning = listOf(5, () => begin(SPIN).steps());
+  for (const steps of spinning) steps.next();
+  const collecting = t.mock.method(LuaStack.prototype, "collectAll");
+  const holding = begin(
+    `${MEGABYTE} local t = {} for i = 1, 40 do t[i] = s .. i end while true do end`,
+  ).steps();
+  for (let i = 0; i < 100; i += 1) holding.next();
+  assert.equal(collecting.mock.callCount(), 1);
+  inTurns(spinning);
+  assert.equal(collecting.mock.callCount(), 1);
+});
+
+const sourceOf = (lines: number): string => `local a = 0\n${"a = a + 1\n".repeat(lines)} return a`;
+
 test("a long text is compiled for two seconds at most, and a short one however long it takes", async () => {
   const { begin, scripts } = await open(700);
-  const sourceOf = (lines: number): string => `local a = 0\n${"a = a + 1\n".repeat(lines)} return a`;
   scripts.load(latin1ToBytes(sourceOf(6_000)));
   assert.throws(() => begin(sourceOf(10_000)), /Error compiling script .* more than 2000 ms to compile/);
   const quick = await open(1 / 64);
   assert.equal(quick.begin(sourceOf(10_000)).run(), 10_000);
   assert.equal(quick.begin("return loadstring(ARGV[1])()", "k", sourceOf(10_000)).run(), 10_000);
+});
+
+test("a script compiles for no longer than it may run", async () => {
   const slow = await open(200);
   const loading = slow.begin("return loadstring(ARGV[1])()", "k", sourceOf(20_000));
+  const beganMs = slow.nowMs();
   assert.match(endOf(loading.steps()), /ran for longer than/);
+  assert.ok(slow.nowMs() - beganMs < 2_000);
 });
 
 test("struct.unpack reads a long text where it lies", async (t) => {
