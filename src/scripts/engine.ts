@@ -30,7 +30,7 @@ import { GLOBALS, LuaStack, type Made, REGISTRY, TYPES } from "./state.js";
 import { boundTableLoops } from "./table-loops.js";
 import { LuaThread, STATUS } from "./thread.js";
 import { boundUnpack } from "./unpack.js";
-import { addFunction, isTrap, LuaEnded, loadLua, MEMORY_BYTES_MAX } from "./wasm.js";
+import { addFunction, type CopyWatcher, isTrap, LuaEnded, loadLua, MEMORY_BYTES_MAX } from "./wasm.js";
 
 /** A script in steps pauses after so long, as soon as it can. */
 const STEP_MS = 1;
@@ -105,11 +105,12 @@ export class LuaEngine {
 
   /** `nowMs`: a clock that does not go back. */
   static async load(nowMs: () => number): Promise<LuaEngine> {
-    let engine: LuaEngine | undefined;
-    const lua = await loadLua((state, sizeBytes) => {
-      if (engine !== undefined && engine.#running !== undefined) engine.#pauses.onCopy(state, sizeBytes);
-    });
-    engine = new LuaEngine(new LuaStack(lua, lua.luaL_newstate()), nowMs);
+    const watcher: CopyWatcher = {};
+    const lua = await loadLua(watcher);
+    const engine = new LuaEngine(new LuaStack(lua, lua.luaL_newstate()), nowMs);
+    watcher.onCopy = (state, sizeBytes) => {
+      if (engine.#running !== undefined) engine.#pauses.onCopy(state, sizeBytes);
+    };
     return engine;
   }
 

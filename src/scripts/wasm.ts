@@ -122,12 +122,14 @@ export const isTrap = (error: unknown): error is Error => error instanceof WebAs
 const NOT_THERE = -52;
 const refuse = (): number => NOT_THERE;
 
-/** Lua has copied so much in the thread `state`. It is amid its work: only its hook may be set. */
-export type OnCopy = (state: number, sizeBytes: number) => void;
+export interface CopyWatcher {
+  /** Lua has copied so much in the thread `state`. It is amid its work: only its hook may be set. */
+  onCopy?: (state: number, sizeBytes: number) => void;
+}
 
 const NO_THREAD = 0;
 
-function importsFor(lua: () => LuaExports, onCopy: OnCopy): WasmImports {
+function importsFor(lua: () => LuaExports, watcher: CopyWatcher): WasmImports {
   /** Lua has a `setjmp` wherever it enters a thread, with that as the first argument. */
   let running = NO_THREAD;
   /** By their place in the table, which is slow to ask. */
@@ -159,7 +161,7 @@ function importsFor(lua: () => LuaExports, onCopy: OnCopy): WasmImports {
     /** From 512 bytes on. */
     emscripten_memcpy_js(to, from, sizeBytes) {
       new Uint8Array(lua().memory.buffer).copyWithin(to, from, from + sizeBytes);
-      if (running !== NO_THREAD) onCopy(running, sizeBytes);
+      if (running !== NO_THREAD) watcher.onCopy?.(running, sizeBytes);
       return undefined;
     },
     /** Returns 0 when there is to be no more memory: Lua then says so. */
@@ -194,12 +196,12 @@ function hashingAllBytes(module: Buffer): Buffer {
   return module;
 }
 
-export async function loadLua(onCopy: OnCopy): Promise<LuaExports> {
+export async function loadLua(watcher: CopyWatcher): Promise<LuaExports> {
   const loaded: { lua?: LuaExports } = {};
   const imports = importsFor(() => {
     if (loaded.lua === undefined) throw new MinikeyError("INTERNAL", "Lua is not loaded yet");
     return loaded.lua;
-  }, onCopy);
+  }, watcher);
   const { instance } = await WebAssembly.instantiate(hashingAllBytes(await readFile(MODULE)), imports);
   const lua = instance.exports as unknown as LuaExports;
   loaded.lua = lua;

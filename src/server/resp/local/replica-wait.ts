@@ -62,12 +62,13 @@ export class ReplicaWait implements Blocked {
   }
 
   async #outlast(obstacle: Obstacle): Promise<void> {
-    let cancel = (): void => undefined;
-    await new Promise<void>((wake) => {
-      this.#wake = wake;
-      cancel = this.#host.polls.wait(obstacle, wake);
+    await new Promise<void>((resolve) => {
+      const cancel = this.#host.polls.wait(obstacle, resolve);
+      this.#wake = () => {
+        cancel();
+        resolve();
+      };
     });
-    cancel();
   }
 
   abandon(): void {

@@ -127,11 +127,13 @@ async function awaitConfirmations(services: LocalServices, client: Client, deman
   return countCopies(services, session, wanted);
 }
 
+/** Each lacks a replica that is away. */
+const isInVain = (lacking: readonly Copies[]): boolean =>
+  lacking.length > 0 && lacking.every(({ areAllThere }) => !areAllThere);
+
 function outcomeOfTry({ database }: LocalServices, written: readonly Written[], wanted: number): Tried {
   const lacking = (): Copies[] =>
     copiesOf(database.status(), written).filter((one) => fallsShort(one, wanted));
-  const isInVain = (all: readonly Copies[]): boolean =>
-    all.length > 0 && all.every((one) => !one.areAllThere);
   const now = lacking();
   if (!isInVain(now)) return now.length === 0 ? "done" : "not-yet";
   return { name: JSON.stringify([written, wanted]), isGone: () => !isInVain(lacking()) };
