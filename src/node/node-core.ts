@@ -222,6 +222,7 @@ export class NodeCore {
       exists: (group) => group === META_GROUP || router.isInUse(keyspaceOf(group)),
       isReplaced: (group) => router.isReplaced(keyspaceOf(group)),
       currentRoute: (route) => router.current(route),
+      isDropped: ({ keyspace }) => router.publicKeyspace(keyspace.id) === undefined,
     });
   }
 

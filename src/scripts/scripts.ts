@@ -49,6 +49,8 @@ interface OpenRun extends Run {
   /** Its last try has come to its end, and may be committed any moment. */
   hasEnded: boolean;
   isKilled: boolean;
+  /** Another run of its script was killed while it waited. Clients send a script again that does not end. */
+  isKilledIfSlow: boolean;
   /** Its last try in steps. */
   stepped: { readonly lua: LuaEngine; readonly script: RunningScript } | undefined;
 }
@@ -158,6 +160,7 @@ export class LuaScripts implements Scripts {
       isSlow: false,
       hasEnded: false,
       isKilled: false,
+      isKilledIfSlow: false,
       stepped: undefined,
     });
     return this.#latest;
@@ -187,6 +190,8 @@ export class LuaScripts implements Scripts {
   kill(): boolean {
     const slow = this.#runs.values().filter(({ isSlow, hasEnded }) => isSlow && !hasEnded);
     for (const run of slow) run.isKilled = true;
+    const names = new Set(slow.map(({ asked }) => asked.name));
+    for (const run of this.#runs.values()) run.isKilledIfSlow ||= names.has(run.asked.name);
     return slow.length > 0;
   }
 
@@ -233,6 +238,7 @@ export class LuaScripts implements Scripts {
         if (reply !== undefined) return reply;
         // Not before the step: a quick script counts as slow when others have used up the time of its round.
         if (this.#isStopping) throw stoppedWithNode();
+        run.isKilled ||= run.isKilledIfSlow;
         yield;
       }
     } catch (error) {

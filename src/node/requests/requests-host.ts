@@ -50,5 +50,7 @@ export interface RequestsHost
   isReplaced(group: GroupId): boolean;
   /** The same route in the keyspace's present partitions. */
   currentRoute(route: Route): Route;
+  /** Whether its keyspace is gone. */
+  isDropped(route: Route): boolean;
   scheduleTurn(): void;
 }

@@ -261,6 +261,10 @@ export class Requests implements WriterHost<PartitionWriter>, ReaderHost<Partiti
     return this.#host.currentRoute(route);
   }
 
+  isDropped(route: Route): boolean {
+    return this.#host.isDropped(route);
+  }
+
   /** Reads that have places among what the group applies. */
   placesIn(group: GroupId): (BatchPlaces & Pick<PartitionReader, "writes">) | undefined {
     return this.#open.readers.get(group);

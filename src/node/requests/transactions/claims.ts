@@ -9,26 +9,32 @@ import type { QueuedTransaction, Sender } from "./queued-transaction.js";
 
 export type Claim = Key | Sender;
 
-type Claimant = Pick<QueuedTransaction, "sender" | "keys" | "listed">;
+interface Claimant extends Pick<QueuedTransaction, "sender" | "keys" | "listed"> {
+  /** Which of its keys has met somebody last. While it waits it is asked again and again, and mostly for the same one. */
+  metAt?: number;
+}
 
 /** Of all that list keys: they share a round, and its guard. */
 export const LISTING: Claim = {};
 
 /** Of a transaction's keys. Whoever wants a later one meets it in the partition, as those of other nodes do. */
-const CLAIMED_KEYS_MAX = 2_048;
+export const CLAIMED_KEYS_MAX = 2_048;
 
 export const claimedOf = (keys: readonly Key[]): readonly Key[] =>
   keys.length > CLAIMED_KEYS_MAX ? keys.slice(0, CLAIMED_KEYS_MAX) : keys;
 
 /** Whether one of its claims is among these. */
-export function hasClaimIn(
-  claims: { has(claim: Claim): boolean },
-  { sender, keys, listed }: Claimant,
-): boolean {
+export function hasClaimIn(claims: { has(claim: Claim): boolean }, claimant: Claimant): boolean {
+  const { sender, keys, listed } = claimant;
   if (claims.has(sender) || (listed.length > 0 && claims.has(LISTING))) return true;
-  for (const key of claimedOf(keys)) if (claims.has(key)) return true;
-  return false;
+  if (meetsAsBefore(claims, claimant)) return true;
+  const at = claimedOf(keys).findIndex((key) => claims.has(key));
+  if (at >= 0) claimant.metAt = at;
+  return at >= 0;
 }
+
+const meetsAsBefore = (claims: { has(claim: Claim): boolean }, { keys, metAt }: Claimant): boolean =>
+  metAt !== undefined && metAt < keys.length && claims.has(keys[metAt]);
 
 /** Those of some transactions, as they were when each was added. */
 export class ClaimSet {
@@ -61,7 +67,7 @@ export class ClaimSet {
   }
 
   meets(member: Claimant): boolean {
-    return !this.isEmpty && hasClaimIn(this, member);
+    return !this.isEmpty && (meetsAsBefore(this.#listed, member) || hasClaimIn(this, member));
   }
 
   get all(): ReadonlySet<Claim> {

@@ -84,6 +84,8 @@ interface Attempt extends Required<Commit> {
 const CATCH_UP_MS = 200;
 /** When so much of a transaction is encoded, its other parts wait for the next turn of the event loop. */
 const TURN_BYTES = 512 * 1024;
+/** A larger one is let go after the commit that it has grown for. */
+const KEPT_BUFFER_BYTES = 4 * 1024 * 1024;
 
 export class TransactionCommits {
   readonly pace: CommitPace;
@@ -97,7 +99,7 @@ export class TransactionCommits {
   #generation: number;
   /** Of the next transaction's id. */
   #nextId: number;
-  readonly #writer = new ByteWriter(1024);
+  #writer = new ByteWriter();
   /** Keys from when they are prepared until their partitions have heard of the end. */
   readonly #underWay = new EndingKeys();
   readonly #confirmed: ConfirmedCommits;
@@ -427,6 +429,7 @@ export class TransactionCommits {
           this.#requests.writeOwn(groups[at], command, args, level, { onReply });
         }
         if (i < groups.length) this.#clock.after(0, () => writeFrom(i));
+        else if (this.#writer.bytes.length > KEPT_BUFFER_BYTES) this.#writer = new ByteWriter();
       };
       writeFrom(0);
     });

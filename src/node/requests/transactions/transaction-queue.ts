@@ -24,7 +24,7 @@ import type { Homes } from "../../replication/homes.js";
 import { groupOfKey } from "../reads/local-reads.js";
 import { lockedTimeoutMs } from "../request-clock.js";
 import type { TurnWork } from "../turn-work.js";
-import { ClaimSet, claimedOf, TakenClaims } from "./claims.js";
+import { CLAIMED_KEYS_MAX, ClaimSet, claimedOf, TakenClaims } from "./claims.js";
 import { connected, groupedBy } from "./connected.js";
 import { Contention, LOCKED_FROM } from "./contention.js";
 import { NO_PREFIXES } from "./guards.js";
@@ -61,6 +61,14 @@ interface Queued extends QueuedTransaction {
   gathering: "not begun" | "under way" | "over";
   /** What it is told when its time is over. */
   refusal: MinikeyError | undefined;
+  /** As `hasClaimIn` has it. */
+  metAt: number;
+}
+
+/** Those that wait for nobody, as many as are begun in one turn. */
+interface Ready {
+  readonly members: readonly Queued[];
+  readonly isFull: boolean;
 }
 
 /** A latch that has just been granted to the chain of that transaction. */
@@ -71,6 +79,8 @@ interface Grant {
 
 /** Begun in one turn. */
 const STARTED_MAX = 1024;
+/** Of their keys. All are gone through to find the chains, of which each may get no further than its first transaction. */
+const STARTED_KEYS_MAX = 16 * CLAIMED_KEYS_MAX;
 /** A longer chain has a round of its own, which may take several turns. */
 const SHORT_CHAIN_MAX = 16;
 /** A chain waits for company for no longer: a round takes less, unless a partition has lost its leader. */
@@ -89,6 +99,7 @@ export class TransactionQueue implements TurnWork {
   readonly #busy = new TakenClaims();
   /** Of those that were committed since the last turn. */
   #moved = new ClaimSet();
+  #committedMs = Number.NEGATIVE_INFINITY;
   readonly #clients: RoundGathering;
 
   constructor(host: QueueHost) {
@@ -135,6 +146,7 @@ export class TransactionQueue implements TurnWork {
       sinceMs: this.#host.clock.monotonicMs(),
       gathering: "not begun",
       refusal: undefined,
+      metAt: 0,
     });
     if (this.#queued.length >= STARTED_MAX || !this.#clients.stillWaits(this.#queued)) this.#wake();
   }
@@ -166,15 +178,14 @@ export class TransactionQueue implements TurnWork {
     const awaited = new ClaimSet();
     const ready = this.#takeReady(awaited);
     if (this.#waitsForClients(ready, grant)) return;
-    const hasCompanyEnough = ready.length === STARTED_MAX;
-    const chains = connected(ready).map(alikeAtFirst);
+    const chains = connected(ready.members).map(alikeAtFirst);
     const latched = grant && chains.find((chain) => chain.includes(grant.to));
     if (latched === undefined) grant?.latch.release();
     const local: Queued[] = [];
     for (const chain of chains) {
       const mode = !chain.some(runsLong) && this.#contention.needsLocks(chain) ? "locked" : modeOf(chain);
       if (chain === latched) this.#runChain(chain, this.#modeInTurn(chain, mode), grant?.latch);
-      else if (!hasCompanyEnough && this.#waitsForCompany(chain, awaited)) continue;
+      else if (!ready.isFull && this.#waitsForCompany(chain, awaited)) continue;
       else if (this.#contention.needsTurn(chain)) this.#runContended(chain);
       else if (mode === "local" && isShort(chain)) local.push(...chain);
       else this.#runChain(chain, mode, undefined);
@@ -202,9 +213,8 @@ export class TransactionQueue implements TurnWork {
   }
 
   /** Whether those that are ready wait a moment for clients that were answered just now, and are about to ask again. */
-  #waitsForClients(ready: readonly Queued[], grant: Grant | undefined): boolean {
-    const mayWait =
-      grant === undefined && ready.length < STARTED_MAX && !ready.some(({ wasReady }) => wasReady);
+  #waitsForClients({ members: ready, isFull }: Ready, grant: Grant | undefined): boolean {
+    const mayWait = grant === undefined && !isFull && !ready.some(({ wasReady }) => wasReady);
     if (mayWait && this.#clients.mustWait(ready, this.#queued)) return true;
     if (ready.some(({ wasReady }) => !wasReady)) this.#clients.onLeft(ready);
     for (const one of ready) one.wasReady = true;
@@ -225,33 +235,41 @@ export class TransactionQueue implements TurnWork {
     return true;
   }
 
-  /** Those that wait for nobody; the claims of the others are added to `awaited`. Those whose time is over are answered. */
-  #takeReady(awaited: ClaimSet): Queued[] {
+  /** The claims of those that wait for somebody are added to `awaited`. Those whose time is over are answered. */
+  #takeReady(awaited: ClaimSet): Ready {
     const nowMs = this.#host.clock.monotonicMs();
-    const ready: Queued[] = [];
-    // A long run has a limit of its own: whoever waits for it, or for those who do, is not stuck.
+    this.#noteLongRuns();
+    this.#queued = this.#queued.filter(({ isAnswered }) => !isAnswered);
+    const failing = ClaimSet.of(this.#queued.filter(hasFailed));
+    const members: Queued[] = [];
+    let keyCount = 0;
+    let isFull = false;
+    for (const queued of this.#queued) {
+      if (queued.isRunning || !this.#isInTime(queued, nowMs, failing) || awaited.has(queued.sender)) continue;
+      if (isFull) this.#wake();
+      else if (this.#busy.meets(queued) || awaited.meets(queued)) awaited.add(queued);
+      else {
+        keyCount += Math.min(queued.keys.length, CLAIMED_KEYS_MAX);
+        isFull = members.push(queued) === STARTED_MAX || keyCount >= STARTED_KEYS_MAX;
+      }
+    }
+    this.#moved = new ClaimSet();
+    return { members, isFull };
+  }
+
+  /** A long run has a limit of its own: whoever waits for it, or for those who do, is not stuck. */
+  #noteLongRuns(): void {
     const behindLong = new ClaimSet();
     for (const one of this.#queued) {
-      const isLongRun = one.transaction.isLong && (one.isRunning || one.isAnswered);
+      const isLongRun = runsLong(one) && (one.isRunning || one.isAnswered);
       if (!isLongRun && !behindLong.meets(one)) continue;
       behindLong.add(one);
       this.#moved.add(one);
     }
-    this.#queued = this.#queued.filter(({ isAnswered }) => !isAnswered);
-    for (const queued of this.#queued) {
-      if (queued.isRunning || !this.#isInTime(queued, nowMs) || awaited.has(queued.sender)) continue;
-      if (ready.length === STARTED_MAX) {
-        this.#wake();
-        continue;
-      }
-      if (this.#busy.meets(queued) || awaited.meets(queued)) awaited.add(queued);
-      else ready.push(queued);
-    }
-    this.#moved = new ClaimSet();
-    return ready;
   }
 
-  #isInTime(queued: Queued, nowMs: number): boolean {
+  /** `failing`: of those that have been tried in vain. */
+  #isInTime(queued: Queued, nowMs: number, failing: ClaimSet): boolean {
     const moved = this.#moved;
     if (moved.has(queued.sender)) queued.sinceMs = nowMs;
     else if (moved.meets(queued)) {
@@ -264,6 +282,11 @@ export class TransactionQueue implements TurnWork {
     const limitMs = isAlone ? lockedTimeoutMs(requestTimeoutMs) : WAITED_TIMEOUTS * requestTimeoutMs;
     const deadlineMs = queued.sinceMs + limitMs;
     if (nowMs <= deadlineMs || !deadlines.isOver(route.keyspace.id, deadlineMs)) return true;
+    // The node is only busy: others get through, and nothing that it waits for has failed.
+    if (this.#committedMs > queued.sinceMs && !failing.meets(queued)) {
+      queued.sinceMs = this.#committedMs;
+      return true;
+    }
     this.#answer(queued, queued.refusal ?? alwaysChanged());
     this.#wake();
     return false;
@@ -305,10 +328,8 @@ export class TransactionQueue implements TurnWork {
 
   #onDelivered(chain: readonly Queued[], { replies, hasRival }: Delivered): void {
     if (hasRival) this.#contention.onRival(keysOfAll(chain));
-    for (const [i, member] of chain.entries()) {
-      this.#moved.add(member);
-      this.#answer(member, replies[i]);
-    }
+    this.#onCommitted(chain);
+    for (const [i, member] of chain.entries()) this.#answer(member, replies[i]);
   }
 
   /** Whoever has come meanwhile goes into the same round. */
@@ -367,9 +388,14 @@ export class TransactionQueue implements TurnWork {
     const keys = claimedOf(keysOfAll(done));
     for (const member of done) this.#answer(member, end.unknown ?? member.reply);
     this.#host.commits.whenEnded(keys, () => {
-      if (end.unknown === undefined) for (const member of done) this.#moved.add(member);
+      if (end.unknown === undefined) this.#onCommitted(done);
       release();
     });
+  }
+
+  #onCommitted(members: readonly Queued[]): void {
+    for (const member of members) this.#moved.add(member);
+    if (members.length > 0) this.#committedMs = this.#host.clock.monotonicMs();
   }
 
   #onConflict(members: readonly Queued[], release: () => void): void {
@@ -425,6 +451,8 @@ export class TransactionQueue implements TurnWork {
 
 const isShort = (chain: readonly Queued[]): boolean =>
   chain.length <= SHORT_CHAIN_MAX && !chain[0].transaction.isLong;
+
+const hasFailed = ({ conflicts, refusal }: Queued): boolean => conflicts > 0 || refusal !== undefined;
 
 /** Under locks it would have less time, and keep others out meanwhile. */
 const runsLong = ({ isHeavy, transaction }: Queued): boolean => isHeavy || transaction.isLong;

@@ -132,7 +132,7 @@ export class TransactionRound<T extends QueuedTransaction> {
       if (this.#members.some(({ isHeavy }) => isHeavy)) stage.source.keepPages(keys);
       const held = mode === "locked" ? hold?.entries : undefined;
       stage.source.add(keys, held ?? (await stage.inTime(first.transaction.readTogether(keys))));
-      const outcome = await (first.transaction.isLong ? this.#runLong(first) : this.#runInOrder());
+      const outcome = await (first.transaction.isLong ? this.#runLong(first) : this.#runInOrder(mode));
       return outcome === undefined ? "conflict" : await this.#end(outcome, keys, hold);
     } finally {
       stage.source.letGoOfPages();
@@ -150,15 +150,17 @@ export class TransactionRound<T extends QueuedTransaction> {
   }
 
   /** Undefined when something has changed that was read. */
-  async #runInOrder(): Promise<Outcome<T> | undefined> {
+  async #runInOrder(mode: ReadMode): Promise<Outcome<T> | undefined> {
     const ran: T[] = [];
     const stage = this.#stage;
-    const { clock, requests } = this.#host;
+    const { clock, requests, roundTime } = this.#host;
     const endMs = clock.monotonicMs() + requests.requestTimeoutMs * FETCHING_SHARE;
     for (const member of this.#members) {
       if (this.#isFull || clock.monotonicMs() > endMs) break;
       if (stage.isTurnOver) await stage.nextTurn();
       if (stage.isSplit) return undefined;
+      // One that has waited for its entries does not go away with nothing.
+      if (roundTime.isSpent && (mode === "local" || ran.length > 0)) break;
       const missing = stage.try(member);
       const hasRun = missing === undefined || (await stage.tryFetching(member, missing, this.#deadlineMs));
       // It has turned out so, and gets a round of its own.

@@ -28,6 +28,7 @@ import type { KeyLister } from "./fetched-listings.js";
 import { GuardTurns } from "./guards.js";
 import { HeavyRuns } from "./heavy-runs.js";
 import type { Transaction } from "./queued-transaction.js";
+import { RoundTime } from "./round-time.js";
 import { SharedTransactions } from "./shared-transactions.js";
 import { TransactionCommits, unknownOutcome } from "./transaction-commits.js";
 import { blindParts, blindPartsInTurns, type Part } from "./transaction-parts.js";
@@ -79,8 +80,8 @@ export class TransactionRunner {
     this.#clock = clock;
     this.#versions = parts.versions;
     this.#steps = new StepQueue(clock);
-    const heavyRuns = new HeavyRuns(clock, turnMs);
-    this.#queueHost = { requests, clock, logger, latches, homes, lister, commits, shipper, heavyRuns };
+    const time = { heavyRuns: new HeavyRuns(clock, turnMs), roundTime: new RoundTime(clock) };
+    this.#queueHost = { requests, clock, logger, latches, homes, lister, commits, shipper, ...time };
     this.#shared = new SharedTransactions({
       clock,
       wake: (transactions) => requests.wakeReader(transactions),

@@ -12,13 +12,14 @@ import { pause } from "../../../core/pause.js";
 import { within } from "../../../core/within.js";
 import { atOnce, inOneStep, type Work } from "../../../core/work.js";
 import type { Clock } from "../../../ports/clock.js";
-import { nodeStopping } from "../../protocol/refusal.js";
+import { keyspaceDropped, nodeStopping } from "../../protocol/refusal.js";
 import type { Requests } from "../requests.js";
 import { FetchedListings, type KeyLister, NotListed } from "./fetched-listings.js";
 import { covers, NO_PREFIXES, type Prefixes, widened } from "./guards.js";
 import type { HeavyRunHost, HeavyRuns } from "./heavy-runs.js";
 import { lookAhead } from "./look-ahead.js";
 import { distinct, keysOfAll, type QueuedTransaction, type Transaction } from "./queued-transaction.js";
+import type { RoundTime } from "./round-time.js";
 import { RunLimit } from "./run-limit.js";
 import { type AskedWrite, StagedReplies } from "./staged-replies.js";
 import type { TornReads } from "./torn-reads.js";
@@ -61,6 +62,7 @@ export interface StageHost {
   readonly clock: Clock;
   readonly lister: KeyLister;
   readonly heavyRuns: HeavyRuns;
+  readonly roundTime: RoundTime;
 }
 
 /** A round has the event loop for so long at a time. */
@@ -81,6 +83,7 @@ export class TransactionStage {
   readonly #members: readonly QueuedTransaction[];
   readonly #terms: StagingTerms;
   readonly #heavyRuns: HeavyRuns;
+  readonly #roundTime: RoundTime;
   #held: ReadonlySet<Key> | undefined = undefined;
   #guarded = NO_PREFIXES;
   #guardEndMs = 0;
@@ -90,13 +93,15 @@ export class TransactionStage {
   #hasFetched = false;
 
   /** `members`: at least one, all of one keyspace and level. */
-  constructor({ requests, clock, lister, heavyRuns }: StageHost, members: readonly QueuedTransaction[]) {
+  constructor(host: StageHost, members: readonly QueuedTransaction[]) {
+    const { requests, clock, lister } = host;
     const { valueBytesMax, scripts } = requests;
     const nowMs = requests.nowMs();
     this.#requests = requests;
     this.#clock = clock;
     this.#members = members;
-    this.#heavyRuns = heavyRuns;
+    this.#heavyRuns = host.heavyRuns;
+    this.#roundTime = host.roundTime;
     this.source = new TransactionSource(requests, requests.currentRoute(members[0].transaction.route), nowMs);
     this.draft = new Draft(this.source);
     this.replies = new StagedReplies(this.source);
@@ -143,10 +148,11 @@ export class TransactionStage {
     return this.#workMs >= this.#turnEndMs;
   }
 
-  /** Rejects with `MinikeyError` when the node stops. */
+  /** Rejects with `MinikeyError` when the node stops, or the keyspace is gone. */
   async nextTurn(): Promise<void> {
     await this.inTime(pause(this.#clock, 0));
     if (this.#requests.isClosed) throw nodeStopping();
+    if (this.#requests.isDropped(this.source.route)) throw keyspaceDropped();
     this.source.noteWait();
     this.#turnEndMs = this.#workMs + TURN_MS;
   }
@@ -183,7 +189,9 @@ export class TransactionStage {
       if (!(error instanceof NotAtHand || error instanceof NotListed)) throw error;
       return noteWanted(step, view, error);
     } finally {
-      this.#workMs += this.#clock.monotonicMs() - startMs;
+      const spentMs = this.#clock.monotonicMs() - startMs;
+      this.#workMs += spentMs;
+      this.#roundTime.spend(spentMs);
     }
   }
 

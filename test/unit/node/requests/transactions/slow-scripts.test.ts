@@ -84,6 +84,34 @@ test("beside an endless script others go on, and SCRIPT KILL ends it with nothin
   assert.match(String(again), /No scripts in execution/);
 });
 
+test("one SCRIPT KILL also ends the copies that a client has sent behind it, but none that is quick", async (t) => {
+  const cluster = await busyCluster(20);
+  const [node] = cluster.nodes;
+  const steps = t.mock.method(LuaEngine.prototype, "step").mock;
+  const spin = (times: string) => ["EVAL", "for _ = 1, ARGV[1] do end return 1", "1", A, times];
+  const sent = ["1e15", "1e15", "1e15", "1"].map((times) => send(cluster, node, [spin(times)]));
+  await until(cluster, "it has begun", () => steps.callCount() > 5);
+  assert.deepEqual(await replies(cluster, node, [["SCRIPT", "KILL"]]), ["OK"]);
+  const answers = (await outcomeOf(cluster, "all end", Promise.all(sent))) as unknown[];
+  assert.deepEqual(
+    answers.map((answer) => /killed by user/.test(String(answer))),
+    [true, true, true, false],
+  );
+});
+
+test("a slow script ends with its keyspace", async (t) => {
+  const cluster = await busyCluster(20);
+  const [sim] = cluster.nodes;
+  await replies(cluster, sim, [["KEYSPACE", "CREATE", "x", "NUMBER", "5", "PARTITIONS", "1"]]);
+  const steps = t.mock.method(LuaEngine.prototype, "step").mock;
+  const endless = send(cluster, sim, [["SELECT", "5"], ENDLESS]);
+  await until(cluster, "it has begun", () => steps.callCount() > 0);
+  const droppedMs = cluster.world.nowMs;
+  await replies(cluster, sim, [["KEYSPACE", "DROP", "x"]]);
+  assert.match(String(await outcomeOf(cluster, "it ends", endless)), /it was dropped/);
+  assert.ok(cluster.world.nowMs - droppedMs < 5_000);
+});
+
 test("one that nobody kills ends after 20 s: the scripts before it are not held up, nor those behind it refused", async (t) => {
   const cluster = await busyCluster(200);
   const [node] = cluster.nodes;
