@@ -1,6 +1,6 @@
 /**
- * What all rounds of a node have worked in this turn of the event loop. Each has a limit of its own, and hundreds of pipelines have
- * hundreds of rounds.
+ * What all rounds of a keyspace have worked in this turn of the event loop. Each has a limit of its own, and hundreds of pipelines
+ * have hundreds of rounds. Not of a node: only within a queue do the oldest come first, so one keyspace could starve another.
  */
 import type { Clock } from "../../../ports/clock.js";
 

@@ -66,7 +66,7 @@ export class TransactionRunner {
   readonly #versions: TransactionRunnerParts["versions"];
   readonly #steps: StepQueue;
   readonly #shared: SharedTransactions;
-  readonly #queueHost: Omit<QueueHost, "guardTurns">;
+  readonly #queueHost: Omit<QueueHost, "guardTurns" | "roundTime">;
   /** By the keyspace's number. */
   readonly #queues = new Map<number, TransactionQueue>();
   /** By the keyspace's id. */
@@ -80,8 +80,8 @@ export class TransactionRunner {
     this.#clock = clock;
     this.#versions = parts.versions;
     this.#steps = new StepQueue(clock);
-    const time = { heavyRuns: new HeavyRuns(clock, turnMs), roundTime: new RoundTime(clock) };
-    this.#queueHost = { requests, clock, logger, latches, homes, lister, commits, shipper, ...time };
+    const heavyRuns = new HeavyRuns(clock, turnMs);
+    this.#queueHost = { requests, clock, logger, latches, homes, lister, commits, shipper, heavyRuns };
     this.#shared = new SharedTransactions({
       clock,
       wake: (transactions) => requests.wakeReader(transactions),
@@ -182,6 +182,7 @@ export class TransactionRunner {
     const queue = new TransactionQueue({
       ...host,
       guardTurns: new GuardTurns(this.#clock, host.latches, this.commits.pace),
+      roundTime: new RoundTime(this.#clock),
     });
     this.#queues.set(numberOf(keyspace), queue);
     return queue;

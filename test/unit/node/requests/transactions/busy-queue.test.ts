@@ -38,12 +38,17 @@ async function sendTogether(cluster: SimCluster, pipelines: readonly (readonly s
 }
 
 /** By the node's clock each script takes so long. */
-async function countSlowly(t: TestContext, connections: number, scripts: number, scriptMs: number) {
-  const { cluster, sim } = await oneNode();
+function slowDown(t: TestContext, { nodes: [sim] }: SimCluster, scriptMs: number) {
   const runs = t.mock.method(LuaEngine.prototype, "run").mock;
   const { clock } = sim.process ?? assert.fail();
   const nowMs = clock.monotonicMs.bind(clock);
   clock.monotonicMs = () => nowMs() + scriptMs * runs.callCount();
+  return runs;
+}
+
+async function countSlowly(t: TestContext, connections: number, scripts: number, scriptMs: number) {
+  const { cluster } = await oneNode();
+  const runs = slowDown(t, cluster, scriptMs);
   const pipelines = listOf(connections, (i) => listOf(scripts, () => count(`k${i}`)));
   const { answered } = await sendTogether(cluster, pipelines);
   let answers: unknown[] = [];
@@ -61,6 +66,19 @@ test("the rounds of many long pipelines share the time of a turn", async (t) => 
   const { answers, mostRuns } = await countSlowly(t, 40, 20, 4);
   assert.deepEqual(new Set(answers.map(String)), new Set([String(listOf(20, (i) => i + 1))]));
   assert.ok(mostRuns <= 20, `${mostRuns} scripts in one turn`);
+});
+
+test("a pipeline does not wait for the backlog of another keyspace", async (t) => {
+  const { cluster, sim } = await oneNode();
+  await replies(cluster, sim, [["KEYSPACE", "CREATE", "x", "NUMBER", "5", "PARTITIONS", "1"]]);
+  await pass(cluster, 2_000);
+  const runs = slowDown(t, cluster, 4);
+  const busy = listOf(50, (i) => listOf(20, () => count(`k${i}`)));
+  const other = [["SELECT", "5"], ...listOf(20, () => ["EVAL", "return 1", "1", "k", "other"])];
+  const { answered } = await sendTogether(cluster, [...busy, other]);
+  await outcomeOf(cluster, "all are answered", answered);
+  const first = runs.calls.findIndex(({ arguments: [{ args }] }) => args.length > 0);
+  assert.ok(first >= 0 && first < 100, `it begins after ${first} scripts`);
 });
 
 test("a script is not refused behind a heavy command that waits for a place among the heavy ones", async (t) => {
