@@ -84,7 +84,7 @@ test("a pipeline does not wait for the backlog of another keyspace", async (t) =
 test("a script is not refused behind a heavy command that waits for a place among the heavy ones", async (t) => {
   const { cluster, sim } = await oneNode();
   await replies(cluster, sim, [["ZADD", "z", ...listOf(MEMBERS, (i) => [`${i}`, `m${i}`]).flat()]]);
-  const { run } = HeavyRuns.prototype;
+  const run = Reflect.get(HeavyRuns.prototype, "run");
   const late = new Promise<void>((resolve) => cluster.world.schedule(15_000, resolve));
   const heavy = t.mock.method(
     HeavyRuns.prototype,
@@ -138,7 +138,7 @@ test("the buffer that a large commit has grown is not kept for the next", async 
   const fill = "for i = 1, 80 do redis.call('SET', '{a}' .. i, string.rep('x', 100000)) end return 1";
   assert.deepEqual(await replies(cluster, sim, [["EVAL", fill, "0"]]), [1]);
   const sizes: number[] = [];
-  const { clear } = ByteWriter.prototype;
+  const clear = Reflect.get(ByteWriter.prototype, "clear");
   t.mock.method(ByteWriter.prototype, "clear", function (this: ByteWriter) {
     sizes.push(this.bytes.length);
     clear.call(this);
