@@ -3,6 +3,7 @@ import type { Bytes } from "../core/bytes.js";
 import { MinikeyError } from "../core/errors.js";
 import { SizedCache } from "../core/sized-cache.js";
 import type { Compiler } from "./compiler.js";
+import type { Garbage } from "./garbage.js";
 import { sha1Hex } from "./host.js";
 import { readShebang, type ScriptFlags } from "./shebang.js";
 import { type LuaStack, REGISTRY } from "./state.js";
@@ -26,15 +27,17 @@ interface Compiled {
 export class CompiledScripts {
   readonly #stack: LuaStack;
   readonly #compiler: Compiler;
+  readonly #garbage: Garbage;
   readonly #byName = new SizedCache<string, Compiled>({
     sizeBytesMax: SOURCE_BYTES_MAX,
     sizeOf: ({ sizeBytes }) => sizeBytes,
     onForgotten: ({ place }) => this.#stack.letGo(place),
   });
 
-  constructor(stack: LuaStack, compiler: Compiler) {
+  constructor(stack: LuaStack, compiler: Compiler, garbage: Garbage) {
     this.#stack = stack;
     this.#compiler = compiler;
+    this.#garbage = garbage;
   }
 
   /** Returns its SHA-1. Throws `SYNTAX` for what is no script. */
@@ -44,7 +47,7 @@ export class CompiledScripts {
     const { source: code, flags } = readShebang(source);
     this.compile(code, CHUNK);
     this.#byName.add(name, { place: this.#stack.keep(), sizeBytes: source.length + SCRIPT_BYTES, flags });
-    if (this.#stack.isCollectionDue) this.#stack.collectAll();
+    if (this.#garbage.isDue) this.#garbage.collect();
     return name;
   }
 

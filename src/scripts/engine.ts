@@ -14,9 +14,11 @@ import { assert } from "../core/assert.js";
 import { latin1ToBytes } from "../core/bytes.js";
 import { MinikeyError } from "../core/errors.js";
 import type { Work } from "../core/work.js";
+import { ArgumentLists, type KeptLists } from "./argument-lists.js";
 import { JsonState } from "./cjson-instances.js";
 import { CHUNK, CompiledScripts } from "./compiled-scripts.js";
 import { Compiler } from "./compiler.js";
+import { Garbage, ScriptMemory } from "./garbage.js";
 import { type Callee, type Caller, Host, SteppedCommand } from "./host.js";
 import { poppingReply } from "./long-replies.js";
 import { boundPatterns } from "./patterns.js";
@@ -30,17 +32,14 @@ import { GLOBALS, LuaStack, type Made, REGISTRY, TYPES } from "./state.js";
 import { boundTableLoops } from "./table-loops.js";
 import { LuaThread, STATUS } from "./thread.js";
 import { boundUnpack } from "./unpack.js";
-import { addFunction, type CopyWatcher, isTrap, LuaEnded, loadLua, MEMORY_BYTES_MAX } from "./wasm.js";
+import { addFunction, type CopyWatcher, isTrap, LuaEnded, loadLua } from "./wasm.js";
 
 /** A script in steps pauses after so long, as soon as it can. */
 const STEP_MS = 1;
 /** Where it cannot, the event loop stands still: peers take a node for dead after some seconds. */
 const STEP_MS_MAX = 1_000;
-/** While Lua has more in use, no script pauses: the others would find no memory. */
-const PAUSED_BYTES_MAX = MEMORY_BYTES_MAX / 2;
-/** Then it tries again after so long. */
+/** One that would leave others no memory tries to pause again after so long. */
 const PAUSE_AGAIN_MS = 100;
-const LISTS = ["KEYS", "ARGV"] as const;
 
 export interface RunOptions extends Callee {
   /** The script's SHA-1, in hexadecimal. */
@@ -57,19 +56,16 @@ export class RunningScript implements Caller, Pausing {
   readonly random = new Lrand48();
   readonly json = new JsonState();
   readonly made: Made = { values: 0, sizeBytes: 0 };
+  readonly memory = new ScriptMemory();
   protocol: Protocol = 2;
   looks = 0;
-  /** How often all garbage had been collected at its start. Undefined before that, and once it is let go. */
-  collections: number | undefined = undefined;
-  /** By how much its steps have made Lua grow. */
-  grownBytes = 0;
   /** Undefined before its start, and after its end. */
   thread: LuaThread | undefined = undefined;
   call: PausedCall | undefined = undefined;
   /** It has returned, and its reply is taken out of Lua. */
   ending: Work<Reply> | undefined = undefined;
-  /** While it pauses: where its `LISTS` are kept. */
-  lists: readonly number[] | undefined = undefined;
+  /** While it pauses. */
+  lists: KeptLists | undefined = undefined;
 
   constructor(options: RunOptions) {
     this.callee = options;
@@ -98,8 +94,8 @@ export class LuaEngine {
   #spare: LuaThread | undefined;
   /** In the registry: the function that says where an error was raised. */
   readonly #locateError: number;
-  /** In the registry: the table of what scripts see. */
-  readonly #shown: number;
+  readonly #lists: ArgumentLists;
+  readonly #garbage: Garbage;
   readonly #pauses: Pauses;
   #running: RunningScript | undefined;
 
@@ -117,7 +113,8 @@ export class LuaEngine {
   private constructor(stack: LuaStack, nowMs: () => number) {
     const { lua } = stack;
     const compiler = new Compiler(stack, nowMs);
-    this.compiled = new CompiledScripts(stack, compiler);
+    this.#garbage = new Garbage(stack);
+    this.compiled = new CompiledScripts(stack, compiler, this.#garbage);
     this.#stack = stack;
     this.#nowMs = nowMs;
     this.#main = stack.state;
@@ -146,7 +143,7 @@ export class LuaEngine {
     this.compiled.compile(latin1ToBytes(PRELUDE), "=prelude");
     if (lua.lua_pcall(stack.state, 0, 2, 0) !== 0) throw new MinikeyError("INTERNAL", stack.latin1At(-1));
     this.#locateError = stack.keep();
-    this.#shown = stack.keep();
+    this.#lists = new ArgumentLists(stack, stack.keep());
     stack.onWork = this.#pauses.look;
   }
 
@@ -175,7 +172,7 @@ export class LuaEngine {
   #letGo(script: RunningScript): void {
     script.thread?.giveUp();
     script.call?.giveUp();
-    for (const place of script.lists ?? []) this.#stack.letGo(place);
+    if (script.lists !== undefined) this.#lists.letGo(script.lists);
     script.thread = undefined;
     script.call = undefined;
     script.lists = undefined;
@@ -198,27 +195,23 @@ export class LuaEngine {
     } finally {
       this.#running = undefined;
       stack.state = this.#main;
-      script.grownBytes += Math.max(0, stack.usedBytes - usedBytes);
+      script.memory.grownBytes += Math.max(0, stack.usedBytes - usedBytes);
       this.#collectBehind(script);
     }
   }
 
-  /** A collection during its life has counted its values as lasting. Once they are garbage, no other might ever be due. */
   #collectBehind(script: RunningScript): void {
-    const stack = this.#stack;
-    if (script.thread === undefined && script.collections !== undefined) {
-      if (script.collections !== stack.collections) stack.discount(script.grownBytes, PAUSED_BYTES_MAX);
-      script.collections = undefined;
-    }
-    if (!stack.isCollectionDue) return;
-    this.#clearLists();
-    stack.collectAll();
+    if (script.thread === undefined) this.#garbage.onEnd(script.memory);
+    if (!this.#garbage.isDue) return;
+    this.#lists.clear();
+    this.#garbage.collect();
   }
 
   #resume(script: RunningScript): Reply | undefined {
     const stack = this.#stack;
     const thread = script.thread ?? this.#start(script);
-    if (script.lists !== undefined) this.#restoreLists(script, script.lists);
+    if (script.lists !== undefined) this.#lists.restore(script.lists);
+    script.lists = undefined;
     if (script.call !== undefined && !this.#advanceCall(script, script.call)) return this.#pause(script);
     stack.state = thread.state;
     if (script.ending !== undefined) return this.#takeReply(script, script.ending);
@@ -263,25 +256,22 @@ export class LuaEngine {
   }
 
   #pause(script: RunningScript): Reply | undefined {
-    const stack = this.#stack;
     // The stack of a paused thread must not be touched.
-    stack.state = this.#main;
-    if (stack.usedBytes > PAUSED_BYTES_MAX) stack.collectAll();
-    if (stack.usedBytes > PAUSED_BYTES_MAX) {
+    this.#stack.state = this.#main;
+    if (!this.#garbage.makeRoomForOthers()) {
       this.#pauses.pauseAtMs = this.#nowMs() + PAUSE_AGAIN_MS;
       return this.#resume(script);
     }
-    this.#keepLists(script);
+    script.lists = this.#lists.keep();
     return undefined;
   }
 
   /** Gives the script a thread, with its function on top. */
   #start(script: RunningScript): LuaThread {
     const { name, keys, args } = script.callee;
-    script.collections = this.#stack.collections;
+    this.#garbage.onStart(script.memory);
     const thread = this.#enterThread(script);
-    this.#setList("KEYS", keys);
-    this.#setList("ARGV", args);
+    this.#lists.set(keys, args);
     this.compiled.push(name);
     return thread;
   }
@@ -293,53 +283,6 @@ export class LuaEngine {
     this.#spare = undefined;
     stack.state = script.thread.state;
     return script.thread;
-  }
-
-  // --- KEYS and ARGV, which are the same two globals for all scripts ---
-
-  #setList(name: string, items: readonly Span[]): void {
-    const stack = this.#stack;
-    stack.lua.lua_rawgeti(stack.state, REGISTRY, this.#shown);
-    stack.pushTable(items.length);
-    for (let i = 0; i < items.length; i += 1) {
-      stack.pushBytes(items[i]);
-      stack.setItem(-2, i + 1);
-    }
-    stack.setField(-2, name);
-    stack.pop();
-  }
-
-  /** A script may have put anything into them. One that has paused keeps its own. */
-  #clearLists(): void {
-    const stack = this.#stack;
-    stack.lua.lua_rawgeti(stack.state, REGISTRY, this.#shown);
-    for (const name of LISTS) {
-      stack.pushBoolean(false);
-      stack.setField(-2, name);
-    }
-    stack.pop();
-  }
-
-  #keepLists(script: RunningScript): void {
-    const stack = this.#stack;
-    stack.lua.lua_rawgeti(stack.state, REGISTRY, this.#shown);
-    script.lists = LISTS.map((name) => {
-      stack.getField(-1, name);
-      return stack.keep();
-    });
-    stack.pop();
-  }
-
-  #restoreLists(script: RunningScript, places: readonly number[]): void {
-    const stack = this.#stack;
-    stack.lua.lua_rawgeti(stack.state, REGISTRY, this.#shown);
-    places.forEach((place, i) => {
-      stack.lua.lua_rawgeti(stack.state, REGISTRY, place);
-      stack.setField(-2, LISTS[i]);
-      stack.letGo(place);
-    });
-    stack.pop();
-    script.lists = undefined;
   }
 
   // --- Errors ---

@@ -35,8 +35,6 @@ const BYTES_A_VALUE = 1024;
 
 /** What `lua_gc` is asked for. */
 const GC = { collect: 2, kilobytes: 3 } as const;
-/** Lua does not look for memory to free when it has none left: so it never comes near that. */
-const GARBAGE_BYTES_MAX = 32 * 1024 * 1024;
 
 /** What has been made of Lua's values for one script. */
 export interface Made {
@@ -70,10 +68,6 @@ export class LuaStack {
   readonly #scratch: number;
   readonly #sizeAt: number;
   #heap: Bytes;
-  /** When all garbage was collected last. */
-  #collectedBytes = 0;
-  /** How often that was done. */
-  collections = 0;
   /** Of the script that runs. */
   made: Made = { values: 0, sizeBytes: 0 };
   /** Looks at the clock. */
@@ -136,20 +130,8 @@ export class LuaStack {
     return 1024 * this.lua.lua_gc(this.state, GC.kilobytes, 0);
   }
 
-  /** Where Lua's own collector, which works step by step, has not kept up. */
-  get isCollectionDue(): boolean {
-    return this.usedBytes >= this.#collectedBytes + GARBAGE_BYTES_MAX;
-  }
-
   collectAll(): void {
     this.lua.lua_gc(this.state, GC.collect, 0);
-    this.#collectedBytes = this.usedBytes;
-    this.collections += 1;
-  }
-
-  /** So much of what the last collection has left may be garbage now, and all beyond `lastingBytesMax` is. */
-  discount(sizeBytes: number, lastingBytesMax: number): void {
-    this.#collectedBytes = Math.min(lastingBytesMax, Math.max(0, this.#collectedBytes - sizeBytes));
   }
 
   /** A value is made in JavaScript. Throws when a script has made too much. */
