@@ -4,7 +4,7 @@ import type { Work } from "./work.js";
 
 /** Small, so that many short jobs share a turn. */
 export const ITEMS_A_QUEUED_STEP = 128;
-const STEPS_A_TURN = 8;
+export const STEPS_A_TURN = 8;
 
 export class StepQueue {
   readonly #clock: TimerClock;

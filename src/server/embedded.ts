@@ -105,17 +105,19 @@ export class EmbeddedCommands {
     // The program is trusted: nothing that it asks for is held against this.
     this.#access = accessTo({ database: node, clock, logger: silentLogger });
     this.#transfers = new Transfers(node, clock);
+    const steps = new StepQueue(clock);
     this.#commands = new LocalCommands({
       database: node,
       access: this.#access,
       transfers: this.#transfers,
       clock,
+      steps,
       subscriptions: {
         pubsub: node.pubsub,
         clock,
         logger: silentLogger,
         pushes: new PushEncoder(),
-        steps: new StepQueue(clock),
+        steps,
       },
       stats: measures.resp,
       requests: measures.requests,

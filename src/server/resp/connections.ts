@@ -221,6 +221,7 @@ export class Connections implements ConnectionHost {
       access: this.access,
       remoteClients: options.remoteClients,
       clock: this.clock,
+      steps: this.#steps,
       subscriptions: {
         ...options,
         pubsub: this.database.pubsub,

@@ -132,7 +132,7 @@ export class LocalCommands {
     const handler = this.#handlers.get(spec);
     assert(handler !== undefined, "nothing answers %", spec.name);
     const answer = answerBy(handler, this.#services, client, args);
-    return answer instanceof InSteps ? answer.begin(this.#services.subscriptions.steps) : answer;
+    return answer instanceof InSteps ? answer.begin(this.#services.steps) : answer;
   }
 }
 

@@ -6,11 +6,18 @@ import { outcomeOf } from "./scenario.js";
 type Words = readonly string[];
 
 /** All are sent at once. */
-export function send(cluster: SimCluster, sim: SimNode, commands: readonly Words[]): Promise<unknown[]> {
+export const send = (cluster: SimCluster, sim: SimNode, commands: readonly Words[]): Promise<unknown[]> =>
+  sendTogether(cluster, sim, [commands]).then(([answers]) => answers);
+
+/** Each list on a connection of its own, to the same server. */
+export function sendTogether(cluster: SimCluster, sim: SimNode, lists: readonly (readonly Words[])[]) {
   const connections = new RedisConnections(cluster);
   connections.heal();
-  const connection = connections.open(sim);
-  return Promise.all(commands.map((words) => connection.send(words, 60_000)));
+  const sendAll = (commands: readonly Words[]): Promise<unknown[]> => {
+    const connection = connections.open(sim);
+    return Promise.all(commands.map((words) => connection.send(words, 60_000)));
+  };
+  return Promise.all(lists.map(sendAll));
 }
 
 export const replies = async (cluster: SimCluster, sim: SimNode, commands: readonly Words[]) =>

@@ -2,6 +2,7 @@
 import type { Reply } from "../../../commands/reply.js";
 import { type Args, copyArgs } from "../../../commands/types.js";
 import type { Bytes } from "../../../core/bytes.js";
+import type { StepQueue } from "../../../core/step-queue.js";
 import type { Database } from "../../../node/protocol/database.js";
 import type { Clock } from "../../../ports/clock.js";
 import type { ClusterAccess } from "../../access/cluster-access.js";
@@ -73,6 +74,8 @@ export interface LocalServices {
   /** Backups and restores under way. */
   readonly transfers: Transfers;
   readonly clock: Clock;
+  /** Shared by all clients: their long jobs together take a part of each turn. */
+  readonly steps: StepQueue;
   readonly subscriptions: SubscriptionsHost;
   readonly stats: ServerStats;
   readonly requests: RequestMeter;

@@ -23,7 +23,8 @@ import { type Args, makeArgs } from "../../../commands/types.js";
 import { allocUnsafeBytes, type Key } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";
 import { pause } from "../../../core/pause.js";
-import type { Work } from "../../../core/work.js";
+import { STEPS_A_TURN } from "../../../core/step-queue.js";
+import { atOnce, type Work } from "../../../core/work.js";
 import type { RequestContext } from "../../../node/protocol/database.js";
 import { selectedKeyspace, selectedNumber } from "../../../node/protocol/select-number.js";
 import type { Clock } from "../../../ports/clock.js";
@@ -190,7 +191,9 @@ async function execInSteps(
   }
   const absent = absentOf(transaction);
   if (absent.length > 0 && !(await areStillAbsent(services, context, absent))) return NO_LIST;
-  await addInTurns(services.clock, commands, execution);
+  const adding = addInSteps(commands, execution);
+  if (execution.isLong) await services.steps.run(adding);
+  else atOnce(adding);
   const reply = execution.bundle.isEmpty ? [] : await askForBundle(services, context, transaction, execution);
   await inTurns(services.clock, execution.derive(reply));
   // What it tells others is to come behind all earlier writes and messages of the connection.
@@ -214,16 +217,12 @@ async function askForBundle(
 }
 
 /** Without a pause from the first script to the last: they are looked up at one moment. */
-async function addInTurns(
-  clock: Clock,
-  commands: readonly QueuedCommand[],
-  execution: Execution,
-): Promise<void> {
+function* addInSteps(commands: readonly QueuedCommand[], execution: Execution): Work {
   const [first, last] = [commands.findIndex(isScript), commands.findLastIndex(isScript)];
   let work = 0;
   for (const [i, command] of commands.entries()) {
-    if (execution.isLong && work >= TURN_WORK && (i <= first || i > last)) {
-      await pause(clock, 0);
+    if (work >= TURN_WORK / STEPS_A_TURN && (i <= first || i > last)) {
+      yield;
       work = 0;
     }
     execution.add(command);

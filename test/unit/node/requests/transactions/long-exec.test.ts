@@ -6,7 +6,7 @@ import { TURN_WORK } from "../../../../../src/commands/transactions/bundle.js";
 import { GroupReplica } from "../../../../../src/node/replication/group-replica.js";
 import { TransactionStage } from "../../../../../src/node/requests/transactions/transaction-stage.js";
 import { Execution } from "../../../../../src/server/resp/local/execution.js";
-import { listen, replies, send } from "../../connections.js";
+import { listen, replies, send, sendTogether } from "../../connections.js";
 import { keysApart, mostInOneTurn, outcomeOf, partitionOfKey, pass, startedCluster } from "../../scenario.js";
 
 type Words = readonly string[];
@@ -25,6 +25,22 @@ test("its commands are checked a thousand in a turn, and stay in order with thos
   const sending = send(cluster, cluster.nodes[0], commands).finally(() => (isOver = true));
   assert.deepEqual(await mostInOneTurn(cluster, [checks], () => isOver), [TURN_WORK / 2]);
   assert.deepEqual((await sending).slice(-2), [times(count, (i) => 11 + i), 11 + count]);
+});
+
+test("those of many clients share that thousand", async (t) => {
+  const cluster = await startedCluster();
+  const checks = t.mock.method(Execution.prototype, "add").mock;
+  let isOver = false;
+  const commandsOf = (client: number) => [["MULTI"], ...times(1_100, () => ["INCR", `n${client}`]), ["EXEC"]];
+  const sending = sendTogether(cluster, cluster.nodes[0], times(5, commandsOf)).finally(
+    () => (isOver = true),
+  );
+  assert.deepEqual(await mostInOneTurn(cluster, [checks], () => isOver), [TURN_WORK / 2]);
+  for (const answers of await sending)
+    assert.deepEqual(
+      answers.at(-1),
+      times(1_100, (i) => i + 1),
+    );
 });
 
 test("scripts in it find keys of other nodes, and its events are published once, though slices run again", async () => {
@@ -69,7 +85,8 @@ test("its scripts are looked up at one moment", async (t) => {
   const others = times(2_048, (i) => ["SETNX", `key ${i}`, "x"]);
   const commands = [["MULTI"], ...times(1_000, () => ["EVAL", "return 1", "0"]), ...others, ["EXEC"]];
   const sending = send(cluster, cluster.nodes[0], commands).finally(() => (isOver = true));
-  assert.deepEqual(await mostInOneTurn(cluster, [checks], () => isOver), [1_000]);
+  // All scripts are one step, and the turn's other seven have 86 commands each.
+  assert.deepEqual(await mostInOneTurn(cluster, [checks], () => isOver), [1_000 + 7 * 86]);
   assert.deepEqual(
     (await sending).at(-1),
     times(3_048, () => 1),
