@@ -8,8 +8,8 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
     name: "new-number-for-a-retry",
     mistake: "What a lost connection leaves unanswered is sent on the next like anything new.",
     file: "src/client/failover-channel.ts",
-    text: "if (outgoing.mayRetry && !refused) again.push(outgoing);",
-    replacement: `if (outgoing.mayRetry && !refused) {
+    text: "if (outgoing.mayRetry && !refused && !holdsUp) again.push(outgoing);",
+    replacement: `if (outgoing.mayRetry && !refused && !holdsUp) {
         outgoing.forgetNumber();
         again.push(outgoing);
       }`,
@@ -19,7 +19,7 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
     name: "retry-without-a-number",
     mistake: "Whatever was lost is sent again, numbered or not.",
     file: "src/client/outgoing.ts",
-    text: `return this.request.kind === "read" || this.sequence !== 0;`,
+    text: `return kind === "read" || kind === "repeatable" || this.sequence !== 0;`,
     replacement: "return true;",
     attack: LIBRARY,
   },

@@ -6,7 +6,7 @@ import { backoffMs } from "./backoff.js";
 export class AddressRounds {
   readonly #addresses: readonly Address[];
   #index = 0;
-  /** Addresses that failed since the last one that answered. */
+  /** Addresses that failed since the rounds began. */
   #failures = 0;
   /** Why, of the last round. */
   #reasons: MinikeyError[] = [];
@@ -19,7 +19,7 @@ export class AddressRounds {
     return this.#addresses[this.#index];
   }
 
-  onAnswered(): void {
+  beginAnew(): void {
     this.#failures = 0;
   }
 

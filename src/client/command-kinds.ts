@@ -10,6 +10,19 @@ import type { Argument, CommandKind } from "./wire.js";
 /** Answered by the node itself, and yet they change something; so do those with the flag `write`, as FLUSHALL. */
 const CHANGING_LOCALS: ReadonlySet<string> = new Set(["PUBLISH", "SPUBLISH", "KEYSPACE", "NODE"]);
 
+/** Subcommands that differ from their command. */
+const SUBCOMMAND_KINDS: Readonly<Record<string, CommandKind | undefined>> = {
+  "KEYSPACE LIST": "read",
+  "ACL SETUSER": "repeatable",
+  "CONFIG SET": "repeatable",
+  "SCRIPT FLUSH": "repeatable",
+  // A repeat would answer that there is no such user.
+  "ACL DELUSER": "write",
+  // Another node has other clients by the same ids.
+  "CLIENT KILL": "write",
+  "CLIENT UNBLOCK": "write",
+};
+
 /** Bytes are read as UTF-8. */
 export const textOf = (word: Argument): string =>
   typeof word === "object" ? Buffer.from(word).toString() : String(word);
@@ -19,10 +32,10 @@ export function kindOf(args: readonly Argument[]): CommandKind {
   const spec = COMMANDS.byName(String(args[0]));
   if (spec === undefined) return "write";
   if (spec.script !== undefined) return spec.script.access;
-  if (spec.access === "read" || (spec.name === "KEYSPACE" && /^list$/i.test(String(args[1])))) return "read";
-  // A repeat would answer that there is no such user.
-  if (spec.name === "ACL" && /^deluser$/i.test(String(args[1]))) return "write";
+  if (spec.access === "read") return "read";
   if (spec.access === "none") {
+    const ofSubcommand = SUBCOMMAND_KINDS[`${spec.name} ${String(args[1]).toUpperCase()}`];
+    if (ofSubcommand !== undefined) return ofSubcommand;
     return CHANGING_LOCALS.has(spec.name) || spec.flags.includes("write") ? "write" : "read";
   }
   // A caller's own ONCE carries a number already.

@@ -2,8 +2,8 @@
  * A channel to a cluster: one connection to one of several nodes, and the next node when that one is lost.
  *
  * A command waits in `#queue` until a connection has room, then in the connection until it is answered. When
- * the connection is lost, what may be sent again (reads, numbered writes, what never left) goes back to the
- * front of the queue in its old order; the rest is answered "outcome unknown". Nothing waits beyond its
+ * the connection is lost, what may be sent again (reads, numbered writes, what never left) goes back to its
+ * place in the queue; the rest is answered "outcome unknown". Nothing waits beyond its
  * deadline, and nothing is answered twice.
  *
  * A node that owes answers and gives no sign of life for `stallMs` counts as lost (stall-watch.ts): a stopped process keeps
@@ -15,7 +15,6 @@
  */
 import { Status } from "../commands/reply.js";
 import { MinikeyError } from "../core/errors.js";
-import { Queue } from "../core/queue.js";
 import type { CancelTimer } from "../ports/clock.js";
 import { type Address, formatAddress } from "./address.js";
 import { AddressRounds } from "./address-rounds.js";
@@ -36,6 +35,7 @@ import type { Password } from "./login.js";
 import { type ConnectionListener, IN_FLIGHT_MAX, NodeConnection } from "./node-connection.js";
 import { Outgoing, withOwnBytes } from "./outgoing.js";
 import { Retries } from "./retries.js";
+import { SendQueue } from "./send-queue.js";
 import { Sessions } from "./session.js";
 import { SweepTimer } from "./sweep-timer.js";
 import {
@@ -53,6 +53,8 @@ import type { ClientWorld } from "./world.js";
  * before the first has come. So the next connection begins with so many times fewer commands than were lost.
  */
 const FEWER_AFTER_LOSS = 8;
+/** A read that has been alone on so many lost connections fails, if others wait: its reply may be what ends them. */
+const LOSSES_ALONE_MAX = 3;
 const RESET = new Status("RESET");
 
 export interface FailoverOptions {
@@ -81,7 +83,7 @@ export class FailoverChannel implements Channel {
   readonly #sessions: Sessions;
   readonly #retries: Retries;
   readonly #sweepTimer: SweepTimer;
-  readonly #queue = new Queue<Outgoing>();
+  readonly #queue = new SendQueue();
   readonly #readyWaiters: { resolve: () => void; reject: (error: MinikeyError) => void }[] = [];
   readonly #closeWaiters: (() => void)[] = [];
   readonly #listening: Listening;
@@ -106,6 +108,7 @@ export class FailoverChannel implements Channel {
   #cancelBackoff: CancelTimer | undefined;
   #isFlushScheduled = false;
   #pending = 0;
+  #lastPlace = 0;
   #isClosing = false;
   /** What is said to those who come after `close`. */
   #refusal = clientClosed();
@@ -125,13 +128,19 @@ export class FailoverChannel implements Channel {
       clock: world.clock,
       sessions: this.#sessions,
       retriesOverloaded: options.retriesOverloaded === true,
-      sendAgain: (outgoing) => {
-        this.#queue.prepend([outgoing]);
+      sendAgain: (commands) => {
+        this.#queue.addAll(commands);
         this.#flush();
       },
     });
     this.#sweepTimer = new SweepTimer(world.clock, (nowMs) => this.#sweep(nowMs));
-    this.#listening = new Listening((request) => this.submit(request), world.clock);
+    this.#listening = new Listening({
+      clock: world.clock,
+      submit: (request) => this.submit(request),
+      // A trial has to stay the first.
+      submitFirst: (request) =>
+        this.#trial === undefined ? this.#enqueue(request, 0) : this.submit(request),
+    });
   }
 
   /** The node that commands go to now, for people. */
@@ -154,10 +163,15 @@ export class FailoverChannel implements Channel {
       request.onReply(noMessagesInResp2());
       return;
     }
+    this.#lastPlace += 1;
+    this.#enqueue(request, this.#lastPlace);
+  }
+
+  #enqueue(request: WireRequest, place: number): void {
     this.#pending += 1;
     this.#sweepTimer.start();
     const deadlineMs = this.#world.clock.monotonicMs() + this.#timeoutMsOf(request);
-    this.#queue.push(new Outgoing(withOwnBytes(request), deadlineMs, this.#onAnswered));
+    this.#queue.add(new Outgoing(withOwnBytes(request), place, deadlineMs, this.#onAnswered));
     this.#scheduleFlush();
   }
 
@@ -278,9 +292,10 @@ export class FailoverChannel implements Channel {
 
   /** In an eventual keyspace no number would help: nobody knows a repeat of what another node has carried out. */
   #mayLeave(next: Outgoing, { kind, inFlightCount }: NodeConnection): boolean {
-    if (changesConnection(next.request.args)) return inFlightCount === 0 && !this.#retries.isAnyDue;
+    const isAlone = inFlightCount === 0 && !this.#retries.isAnyDue;
+    if (changesConnection(next.request.args)) return isAlone;
     const isNumbered = this.#options.session && kind === "strong" && next.request.kind === "write-once";
-    return !isNumbered || next.sequence !== 0 || this.#sessions.tryAssign(next);
+    return !isNumbered || next.sequence !== 0 || this.#sessions.tryAssign(next, isAlone);
   }
 
   // Settings
@@ -328,7 +343,7 @@ export class FailoverChannel implements Channel {
     });
     const kept = at === -1 ? [] : waiting.splice(at);
     this.#trial = kept.at(0);
-    this.#queue.prepend(kept);
+    this.#queue.addAll(kept);
     this.#failAll(waiting, reason);
     if (kept.length > 0) this.#scheduleFlush();
   }
@@ -401,10 +416,12 @@ export class FailoverChannel implements Channel {
       outgoing.lastError = reason;
       outgoing.isUncertain ||= outgoing.wasSent;
       if (outgoing.isAnswered) continue;
-      if (outgoing.mayRetry && !refused) again.push(outgoing);
+      if (unanswered.length === 1 && outgoing.request.kind === "read") outgoing.lossesAlone += 1;
+      const holdsUp = outgoing.lossesAlone >= LOSSES_ALONE_MAX && this.#queue.length > 0;
+      if (outgoing.mayRetry && !refused && !holdsUp) again.push(outgoing);
       else outgoing.fail(`the connection was lost before the answer: ${reason.message}`);
     }
-    this.#queue.prepend(again);
+    this.#queue.addAll(again);
     if (!isCurrent) return;
     this.#listening.onConnectionLost();
     const isRenewing = this.#isRenewing;
@@ -417,7 +434,11 @@ export class FailoverChannel implements Channel {
   #tryNextAddress(reason: MinikeyError): void {
     const roundIsOver = this.#rounds.onFailed(reason);
     if (roundIsOver) this.#onRoundFailed();
-    if (this.#queue.length === 0 && this.#readyWaiters.length === 0) return;
+    if (this.#queue.length === 0 && this.#readyWaiters.length === 0) {
+      // Whoever comes next has all addresses tried, this one too.
+      this.#rounds.beginAnew();
+      return;
+    }
     if (!roundIsOver) {
       this.#connectIfNeeded();
       return;
@@ -458,7 +479,8 @@ export class FailoverChannel implements Channel {
   #onReply(outgoing: Outgoing, reply: WireReply): void {
     if (outgoing === this.#changing) this.#onChanged(outgoing, reply);
     if (!(reply instanceof MinikeyError) || outgoing.isAnswered) {
-      this.#rounds.onAnswered();
+      this.#rounds.beginAnew();
+      if (outgoing.isAnswered) this.#listening.onLateAnswer(outgoing.request.args);
       outgoing.answer(reply);
     } else if (reply.code === "NOT_READY" || reply.code === "STOPPING") {
       outgoing.lastError = reply;
@@ -514,7 +536,7 @@ export class FailoverChannel implements Channel {
     const onWaiting = (outgoing: Outgoing): void => {
       if (!outgoing.isAnswered && outgoing.deadlineMs <= nowMs) this.#expire(outgoing);
     };
-    this.#queue.forEach(onWaiting);
+    this.#queue.sweep(onWaiting);
     this.#refused.forEach(onWaiting);
     this.#connection?.forEachInFlight(onWaiting);
     const connection = this.#connection;

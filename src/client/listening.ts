@@ -29,16 +29,23 @@ interface Topic {
   cancelRetry?: CancelTimer;
 }
 
+type Submit = (request: WireRequest) => void;
+
+export interface ListeningHost {
+  readonly clock: Pick<Clock, "after" | "every">;
+  submit(request: WireRequest): void;
+  /** Before all that waits, however much that is: messages are lost until it is answered. */
+  submitFirst(request: WireRequest): void;
+}
+
 export class Listening {
-  readonly #submit: (request: WireRequest) => void;
-  readonly #clock: Pick<Clock, "after" | "every">;
+  readonly #host: ListeningHost;
   readonly #topics = new Map<string, Topic>();
   #cancelPing: CancelTimer | undefined;
   #isClosed = false;
 
-  constructor(submit: (request: WireRequest) => void, clock: Pick<Clock, "after" | "every">) {
-    this.#submit = submit;
-    this.#clock = clock;
+  constructor(host: ListeningHost) {
+    this.#host = host;
   }
 
   get isEmpty(): boolean {
@@ -51,12 +58,12 @@ export class Listening {
     if (topic === undefined) {
       topic = { listeners: new Set(), confirmed: Promise.resolve(), isUnderWay: false };
       this.#topics.set(channel, topic);
-      topic.confirmed = this.#subscribe(channel, topic);
+      topic.confirmed = this.#subscribe(channel, topic, (request) => this.#host.submit(request));
     }
     // One that is given twice is called twice.
     const listener: OnMessage = (bytes) => onMessage(bytes);
     topic.listeners.add(listener);
-    this.#cancelPing ??= this.#clock.every(PING_MS, () => this.#ping());
+    this.#cancelPing ??= this.#host.clock.every(PING_MS, () => this.#tell(["PING"]));
     try {
       await topic.confirmed;
     } catch (error) {
@@ -65,7 +72,7 @@ export class Listening {
     }
     return async () => {
       if (this.#remove(channel, topic, listener) && !this.#isClosed)
-        await this.#ask(["UNSUBSCRIBE", channel]);
+        await ask(["UNSUBSCRIBE", channel], (request) => this.#host.submit(request));
     };
   }
 
@@ -85,42 +92,37 @@ export class Listening {
     if (topic !== undefined) deliver(topic.listeners, bytes);
   }
 
+  /** To a command that has failed by its time. The node has a subscription then which nobody may want. */
+  onLateAnswer([name, channel]: readonly Argument[]): void {
+    if (name !== "SUBSCRIBE" || this.#topics.has(String(channel)) || this.#isClosed) return;
+    this.#tell(["UNSUBSCRIBE", channel]);
+  }
+
   onConnectionLost(): void {
     for (const [channel, topic] of this.#topics) this.#renew(channel, topic);
   }
 
   #renew(channel: string, topic: Topic): void {
     if (topic.isUnderWay || this.#topics.get(channel) !== topic) return;
-    this.#subscribe(channel, topic, TIMEOUT_MS).catch(() => {
+    const submit: Submit = (request) => this.#host.submitFirst({ ...request, timeoutMs: TIMEOUT_MS });
+    this.#subscribe(channel, topic, submit).catch(() => {
       topic.cancelRetry?.();
       if (this.#topics.get(channel) !== topic) return;
-      topic.cancelRetry = this.#clock.after(RETRY_MS, () => this.#renew(channel, topic));
+      topic.cancelRetry = this.#host.clock.after(RETRY_MS, () => this.#renew(channel, topic));
     });
   }
 
-  #subscribe(channel: string, topic: Topic, timeoutMs?: number): Promise<WireReply> {
+  #subscribe(channel: string, topic: Topic, submit: Submit): Promise<WireReply> {
     topic.isUnderWay = true;
     // Not after an `await`: the connection may end in the same turn.
-    return this.#ask(["SUBSCRIBE", channel], timeoutMs, () => {
+    return ask(["SUBSCRIBE", channel], submit, () => {
       topic.isUnderWay = false;
     });
   }
 
-  #ping(): void {
-    // Its answer tells nothing, and without one the connection is given up.
-    this.#ask(["PING"], TIMEOUT_MS).catch(() => undefined);
-  }
-
-  #ask(args: readonly Argument[], timeoutMs?: number, onAnswered?: () => void): Promise<WireReply> {
-    return new Promise((resolve, reject) => {
-      const onReply = (reply: WireReply): void => {
-        onAnswered?.();
-        if (reply instanceof MinikeyError) reject(reply);
-        else resolve(reply);
-      };
-      // It may be sent any number of times.
-      this.#submit({ args, kind: "read", timeoutMs, onReply });
-    });
+  /** Its answer tells nothing, and without one the connection is given up. */
+  #tell(args: readonly Argument[]): void {
+    this.#host.submit({ args, kind: "read", timeoutMs: TIMEOUT_MS, onReply: () => undefined });
   }
 
   #stopPinging(): void {
@@ -134,4 +136,16 @@ export class Listening {
     this.#topics.clear();
     this.#stopPinging();
   }
+}
+
+function ask(args: readonly Argument[], submit: Submit, onAnswered?: () => void): Promise<WireReply> {
+  return new Promise((resolve, reject) => {
+    const onReply = (reply: WireReply): void => {
+      onAnswered?.();
+      if (reply instanceof MinikeyError) reject(reply);
+      else resolve(reply);
+    };
+    // It may be sent any number of times.
+    submit({ args, kind: "read", onReply });
+  });
 }

@@ -4,6 +4,8 @@ import type { WireReply, WireRequest } from "./wire.js";
 
 export class Outgoing {
   readonly request: WireRequest;
+  /** Among those that wait, the lowest is sent first. */
+  readonly place: number;
   /** On the world's monotonic clock. */
   readonly deadlineMs: number;
   /** What makes a repeat known as one; empty and 0 for none. */
@@ -14,20 +16,24 @@ export class Outgoing {
   /** An attempt may have been carried out: what a later one says of itself does not say that nothing was. */
   isUncertain = false;
   isAnswered = false;
+  /** Connections that were lost while it was the only one on them. */
+  lossesAlone = 0;
   /** Why the last attempt failed. */
   lastError: MinikeyError | undefined;
   readonly #onAnswered: () => void;
 
   /** `onAnswered` is called once, after the caller has its answer. */
-  constructor(request: WireRequest, deadlineMs: number, onAnswered: () => void) {
+  constructor(request: WireRequest, place: number, deadlineMs: number, onAnswered: () => void) {
     this.request = request;
+    this.place = place;
     this.deadlineMs = deadlineMs;
     this.#onAnswered = onAnswered;
   }
 
-  /** Sending it once more can do no harm: it reads, or carries a number. */
+  /** Sending it once more can do no harm: it reads, sets the same again, or carries a number. */
   get mayRetry(): boolean {
-    return this.request.kind === "read" || this.sequence !== 0;
+    const { kind } = this.request;
+    return kind === "read" || kind === "repeatable" || this.sequence !== 0;
   }
 
   /** Refused under its number for good, and certainly not carried out: it gets another. */

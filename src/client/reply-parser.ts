@@ -12,8 +12,10 @@ import { MinikeyError } from "../core/errors.js";
 import { parseRespError } from "./resp-errors.js";
 import { WireMap, type WireReply, WireSet } from "./wire.js";
 
-/** A line is a length, a number, a status or an error: longer means that this is not RESP. */
+/** Of a length or a number: longer means that this is not RESP. */
 const LINE_BYTES_MAX = 1 << 20;
+/** Of a status or an error, into which a script may put anything. */
+const TEXT_LINE_BYTES_MAX = 1 << 28;
 const BULK_BYTES_MAX = 1 << 30;
 /** More than a script may answer with. */
 const NESTING_MAX = 1_024;
@@ -65,6 +67,8 @@ export class ReplyParser {
   #laterBytes = 0;
   /** No token is complete before this many bytes follow `#position`. */
   #neededBytes = 1;
+  /** Unless a line ends before. */
+  #awaitsLineEnd = false;
 
   constructor(
     onReply: (reply: WireReply) => void,
@@ -83,7 +87,9 @@ export class ReplyParser {
     } else {
       this.#later.push(chunk);
       this.#laterBytes += chunk.length;
-      if (leftBytes + this.#laterBytes < this.#neededBytes) return;
+      const endsLine = this.#awaitsLineEnd && chunk.includes(LF);
+      if (leftBytes + this.#laterBytes < this.#neededBytes && !endsLine) return;
+      this.#awaitsLineEnd = false;
       this.#bytes = Buffer.concat([this.#bytes.subarray(this.#position), ...this.#later]);
       this.#position = 0;
       this.#later = [];
@@ -120,16 +126,20 @@ export class ReplyParser {
     }
   }
 
+  #awaitLineEnd(): typeof INCOMPLETE {
+    const type = this.#bytes[this.#position];
+    const bytesMax = type === TYPE.status || type === TYPE.error ? TEXT_LINE_BYTES_MAX : LINE_BYTES_MAX;
+    if (this.#bytes.length - this.#position > bytesMax) throw protocolError("a line without an end");
+    this.#neededBytes = bytesMax + 1;
+    this.#awaitsLineEnd = true;
+    return INCOMPLETE;
+  }
+
   #readToken(): Parsed {
     const bytes = this.#bytes;
     const lineStart = this.#position + 1;
     const lineFeed = bytes.indexOf(LF, lineStart);
-    if (lineFeed < 0) {
-      const lengthBytes = bytes.length - this.#position;
-      if (lengthBytes > LINE_BYTES_MAX) throw protocolError("a line without an end");
-      this.#neededBytes = lengthBytes + 1;
-      return INCOMPLETE;
-    }
+    if (lineFeed < 0) return this.#awaitLineEnd();
     const lineEnd = lineFeed - 1;
     const next = lineFeed + 1;
     const type = bytes[this.#position];

@@ -64,9 +64,10 @@ export class Sessions {
     this.#world = world;
   }
 
-  /** Numbers a write; false when every session waits for an answer first. */
-  tryAssign(outgoing: Outgoing): boolean {
-    const session = this.#findOpen();
+  /** Numbers a write; false when every session waits for an answer first. `isAlone`: none will come before this write has left. */
+  tryAssign(outgoing: Outgoing, isAlone: boolean): boolean {
+    const mayOpen = isAlone || this.#sessions.length < SESSIONS_MAX;
+    const session = this.#findOpen() ?? (mayOpen ? this.#open() : undefined);
     session?.assign(outgoing);
     return session !== undefined;
   }
@@ -90,7 +91,10 @@ export class Sessions {
       if (session.isOpen) return session;
       this.#current = (this.#current + 1) % this.#sessions.length;
     }
-    if (this.#sessions.length === SESSIONS_MAX) return undefined;
+    return undefined;
+  }
+
+  #open(): Session {
     const { clock, random } = this.#world;
     const session = new Session(Math.max(this.#openedMin, Math.floor(clock.wallMs() / 1000)), random);
     this.#current = this.#sessions.push(session) - 1;

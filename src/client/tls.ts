@@ -1,6 +1,6 @@
 /** Connections by TLS. Node.js's part for it is loaded when the first is wanted: a plain client does without. */
 import { isIP } from "node:net";
-import type { ConnectionOptions, SecureContext } from "node:tls";
+import type { ConnectionOptions, SecureContext, TLSSocket } from "node:tls";
 import { MinikeyError } from "../core/errors.js";
 import type { Address } from "./address.js";
 import { type ClientWorld, type Link, type LinkEvents, linkOver, reasonOf } from "./world.js";
@@ -10,25 +10,32 @@ export type TlsOptions = Omit<ConnectionOptions, "host" | "port" | "path" | "soc
 
 /** The certificates are read once, for all connections. Throws `BAD_REQUEST` when they cannot be used. */
 export function tlsConnector(wanted: true | TlsOptions): ClientWorld["connect"] {
-  const options = wanted === true ? {} : wanted;
+  const options = wanted === true ? {} : withoutUndefined(wanted);
   const tls = process.getBuiltinModule("node:tls");
   let secureContext: SecureContext;
   try {
     secureContext = options.secureContext ?? tls.createSecureContext(options);
   } catch (cause) {
-    const why = cause instanceof Error ? cause.message : String(cause);
+    const why = messageOf(cause);
     throw new MinikeyError("BAD_REQUEST", `tls: cannot use the certificate, key or ca: ${why}`, { cause });
   }
   return ({ host, port }: Address, events: LinkEvents): Link => {
     // An address has no name that a server could choose its certificate by.
     const servername = options.servername ?? (isIP(host) === 0 ? host : undefined);
-    const socket = tls.connect({
-      ...options,
-      secureContext,
-      host,
-      port,
-      ...(servername === undefined ? {} : { servername }),
-    });
+    let socket: TLSSocket;
+    try {
+      socket = tls.connect({
+        ...options,
+        secureContext,
+        host,
+        port,
+        ...(servername === undefined ? {} : { servername }),
+      });
+    } catch (cause) {
+      // Node.js checks some options only now.
+      process.nextTick(() => events.onLost(`tls: ${messageOf(cause)}`, true));
+      return { write: () => false, destroy: () => undefined };
+    }
     socket.setNoDelay(true).setKeepAlive(true);
     socket.on("secureConnect", () => events.onConnected());
     socket.on("error", (error: NodeJS.ErrnoException) => {
@@ -39,6 +46,12 @@ export function tlsConnector(wanted: true | TlsOptions): ClientWorld["connect"] 
     return linkOver(socket, events);
   };
 }
+
+/** To Node.js an option that is undefined is not always one that is left out. */
+const withoutUndefined = (options: TlsOptions): TlsOptions =>
+  Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined));
+
+const messageOf = (cause: unknown): string => (cause instanceof Error ? cause.message : String(cause));
 
 /** As `reasonOf`, also for what is wrong with a certificate. */
 export function tlsReasonOf(error: NodeJS.ErrnoException): string {

@@ -125,7 +125,8 @@ export function putCommand(
   nowMs?: number,
 ): Argument[] {
   checkCondition(condition);
-  const { ttlMs, onlyIf } = condition;
+  const { onlyIf } = condition;
+  const ttlMs = withoutRoundingError(condition.ttlMs);
   const isBytes = typeof value === "string" || isUint8Array(value);
   if (isBytes && typeof onlyIf !== "object") {
     const args: Argument[] = ["SET", key, value];
@@ -139,6 +140,13 @@ export function putCommand(
   if (typeof onlyIf === "object") return ["KV.PUT", key, type, "match", onlyIf.version, expiry, stored];
   return ["KV.PUT", key, type, onlyIf === "absent" ? "nx" : "any", 0, expiry, stored];
 }
+
+/** As large as a moment in milliseconds. */
+const MOMENT_MS = 2 ** 40;
+
+/** `1.1 * 3_600_000` is no whole number, but the moment that it leads to is. */
+const withoutRoundingError = (ttlMs: number | undefined): number | undefined =>
+  typeof ttlMs === "number" && Number.isInteger(MOMENT_MS + ttlMs) ? Math.round(ttlMs) : ttlMs;
 
 /** Null or `[type, version, expiresAtMs, value]`, as `KV.GET` answers. Throws `WRONG_TYPE` for a hash, a list or a set. */
 export function toEntry(reply: WireReply): StoredEntry | null {

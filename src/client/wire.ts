@@ -46,10 +46,10 @@ export type WireReply =
   | readonly WireReply[];
 
 /**
- * Whether a command may be sent again when its answer was lost: `read` always; `write-once` (a write of one
- * key) when it carries a session's number; `write` never.
+ * Whether a command may be sent again when its answer was lost: `read` always, and so `repeatable` (a change of
+ * settings); `write-once` (a write of one key) when it carries a session's number; `write` never.
  */
-export type CommandKind = "read" | "write-once" | "write";
+export type CommandKind = "read" | "repeatable" | "write-once" | "write";
 
 /** One command on its way. `onReply` is called exactly once; errors are replies too. */
 export interface WireRequest {

@@ -102,7 +102,8 @@ export class SharedChannel implements Channel {
 
   async close(): Promise<void> {
     this.#isClosed = true;
-    await Promise.all([...this.#listening].map((stop) => stop()));
+    // They hear no more, also where the node could not be told.
+    await Promise.allSettled([...this.#listening].map((stop) => stop()));
     if (this.#open === 0) return;
     await new Promise<void>((resolve) => {
       this.#whenIdle.push(resolve);

@@ -165,9 +165,11 @@ class NodeThread {
       this.#onNotStarted(error);
       return;
     }
-    const reason =
-      error instanceof MinikeyError ? error : new MinikeyError("INTERNAL", error.message, { cause: error });
-    this.#connections.abandon(reason);
+    const code = error instanceof MinikeyError ? error.code : "INTERNAL";
+    // Calls that were sent say for themselves that their outcome is unknown.
+    this.#connections.abandon(
+      new MinikeyError(code, error.message, { outcome: "not-applied", cause: error }),
+    );
     // Else `stop` says so.
     if (this.#state === "running") this.#options.onFatal(error);
   }

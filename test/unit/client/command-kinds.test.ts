@@ -38,6 +38,13 @@ test("a script that may write is not sent again, and neither is the removal of a
   assert.deepEqual([kindOf(["ACL", "deluser", "u"]), kindOf(["ACL", "LIST"])], ["write", "read"]);
 });
 
+test("a change of settings may be sent again, but is no read; what names a client of one node may not", () => {
+  const kinds = ["ACL setuser u", "CONFIG SET a b", "CONFIG GET a", "CLIENT KILL ID 7", "CLIENT ID"].map(
+    (text) => kindOf(text.split(" ")),
+  );
+  assert.deepEqual(kinds, ["repeatable", "repeatable", "read", "write", "read"]);
+});
+
 test("a write of megabytes may take long, one of kilobytes not", () => {
   const values = [Buffer.alloc(2_000_000), "v".repeat(2_000_000), "v".repeat(2_000), 2_000_000];
   assert.deepEqual(

@@ -3,7 +3,7 @@ import { afterEach, test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { connect } from "../../../src/client/connect.js";
 import { Listening } from "../../../src/client/listening.js";
-import type { WireReply } from "../../../src/client/wire.js";
+import type { WireReply, WireRequest } from "../../../src/client/wire.js";
 import { MinikeyError } from "../../../src/core/errors.js";
 import { HandClock } from "../../support/hand-clock.js";
 import { startMemoryServer } from "../../support/memory-server.js";
@@ -72,7 +72,8 @@ test("a channel that is confirmed as its connection ends is asked for again", as
 test("however many connections are refused, a channel waits for one retry, and for none after close", async () => {
   const clock = new HandClock();
   let reply: WireReply = [];
-  const listening = new Listening((request) => request.onReply(reply), clock);
+  const submit = (request: WireRequest) => request.onReply(reply);
+  const listening = new Listening({ clock, submit, submitFirst: submit });
   await listening.listen("a", () => undefined);
   const timersBefore = clock.pendingTimers;
   reply = new MinikeyError("WRONG_PASSWORD", "it has changed");

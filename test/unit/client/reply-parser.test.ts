@@ -102,5 +102,5 @@ test("what is not RESP is refused with a message that shows it", () => {
   assert.throws(() => parseText("$1x\r\n"), { code: "PROTOCOL" });
   assert.throws(() => parseText("$99999999999\r\n"), { code: "PROTOCOL" });
   assert.throws(() => parseText("*1\r\n".repeat(1_025)), { code: "PROTOCOL" });
-  assert.throws(() => parse([Buffer.alloc((1 << 20) + 2, "+")]), { code: "PROTOCOL" });
+  assert.throws(() => parse([Buffer.alloc((1 << 20) + 2, ":")]), { code: "PROTOCOL" });
 });

@@ -1,8 +1,10 @@
 /** A node in a thread of a program: what is the program's, and what of the node reaches it. */
 
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { createServer } from "node:net";
 import { type TestContext, test } from "node:test";
+import type { Worker } from "node:worker_threads";
 import type { EmbeddedNode, LogLine, StartNodeOptions } from "../../../src/client/index.js";
 import { makeSecret } from "../../../src/server/peer-security/cluster-secret.js";
 import { freePorts } from "../../../torture/machine/ports.js";
@@ -38,6 +40,21 @@ test("what is wrong with an option is told by the thread, and what is no option 
       return true;
     });
   }
+});
+
+test("a call after the thread has died was certainly not applied", async (t) => {
+  const started = once(process, "worker");
+  const failures: unknown[] = [];
+  const node = await startNode({
+    dataDir: makeTempDir(t),
+    respPort: 0,
+    onFatal: (error) => failures.push(error),
+  });
+  const client = node.client();
+  const [thread] = (await started) as [Worker];
+  await thread.terminate();
+  assert.equal(failures.length, 1);
+  await assert.rejects(client.put("k", "v"), { code: "INTERNAL", outcome: "not-applied" });
 });
 
 test("a port that is taken is named, and leaves the directory free", async (t) => {

@@ -34,6 +34,16 @@ test("put tells how long a document or a version is to live, and not until when"
   );
 });
 
+test("a time that a multiplication has left a hair beside a whole number is that number", async () => {
+  const { sent, client } = clientOf(() => [1, 7]);
+  await client.put("k", { a: 1 }, { ttlMs: 1.1 * 3_600 * 1_000 });
+  await client.put("k", { a: 1 }, { ttlMs: 1.5 });
+  assert.deepEqual(
+    sent.map((args) => args[5]),
+    ["+3960000", "+1.5"],
+  );
+});
+
 test("a node of version 0.1.0, which takes moments only, is told one", async () => {
   const refusal = new MinikeyError("NOT_AN_INTEGER", "value is not an integer or out of range");
   const old = clientOf((args) => (String(args[5]).startsWith("+") ? refusal : [1, 7]));

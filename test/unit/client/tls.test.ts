@@ -4,7 +4,9 @@ import { type AddressInfo, createServer } from "node:net";
 import { test } from "node:test";
 import { askNode } from "../../../src/cli/status/ask-node.js";
 import { connect } from "../../../src/client/connect.js";
+import type { TlsOptions } from "../../../src/client/tls.js";
 import { HANDSHAKE_FAILURE } from "../../../src/server/tls/no-certificate.js";
+import { refusedAddress } from "./scripted-node.js";
 
 for (const [what, answer, reason] of [
   ["a node without a certificate", HANDSHAKE_FAILURE, "it refuses TLS, as a node without --tls-cert does"],
@@ -25,3 +27,14 @@ for (const [what, answer, reason] of [
     assert.equal(await askNode(address, { tls: true }), reason);
   });
 }
+
+test("an option that is undefined is left out, and one that Node.js refuses fails the calls, not the program", async (t) => {
+  const address = await refusedAddress();
+  const callWith = (checkServerIdentity: unknown) => {
+    const client = connect(address, { tls: { checkServerIdentity } as TlsOptions });
+    t.after(() => client.close());
+    return client.ready();
+  };
+  await assert.rejects(callWith(undefined), { code: "CONNECTION_LOST" });
+  await assert.rejects(callWith("no function"), { code: "UNTRUSTED_CERTIFICATE", message: /: tls: / });
+});
