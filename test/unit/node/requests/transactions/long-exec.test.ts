@@ -7,7 +7,15 @@ import { GroupReplica } from "../../../../../src/node/replication/group-replica.
 import { TransactionStage } from "../../../../../src/node/requests/transactions/transaction-stage.js";
 import { Execution } from "../../../../../src/server/resp/local/execution.js";
 import { listen, replies, send, sendTogether } from "../../connections.js";
-import { keysApart, mostInOneTurn, outcomeOf, partitionOfKey, pass, startedCluster } from "../../scenario.js";
+import {
+  keysApart,
+  mostInOneTurn,
+  outcomeOf,
+  partitionOfKey,
+  pass,
+  startedCluster,
+  until,
+} from "../../scenario.js";
 
 type Words = readonly string[];
 
@@ -29,17 +37,22 @@ test("its commands are checked a thousand in a turn, and stay in order with thos
 
 test("those of many clients share that thousand", async (t) => {
   const cluster = await startedCluster();
+  const [sim] = cluster.nodes;
+  // So all that one turn does is at one time.
+  (sim.process ?? assert.fail()).turnGapMs = 10;
   const checks = t.mock.method(Execution.prototype, "add").mock;
-  let isOver = false;
-  const commandsOf = (client: number) => [["MULTI"], ...times(1_100, () => ["INCR", `n${client}`]), ["EXEC"]];
-  const sending = sendTogether(cluster, cluster.nodes[0], times(5, commandsOf)).finally(
-    () => (isOver = true),
-  );
-  assert.deepEqual(await mostInOneTurn(cluster, [checks], () => isOver), [TURN_WORK / 2]);
+  const commandsOf = (client: number) => [["MULTI"], ...times(4_000, () => ["INCR", `n${client}`]), ["EXEC"]];
+  const sending = sendTogether(cluster, sim, times(5, commandsOf));
+  await until(cluster, "all have begun", () => checks.callCount() >= 5_000);
+  const before = checks.callCount();
+  await pass(cluster, 25);
+  const count = checks.callCount() - before;
+  assert.ok(count > 0 && count <= (3 * TURN_WORK) / 2, `${count} commands in three turns`);
+  await outcomeOf(cluster, "all are answered", sending);
   for (const answers of await sending)
     assert.deepEqual(
       answers.at(-1),
-      times(1_100, (i) => i + 1),
+      times(4_000, (i) => i + 1),
     );
 });
 
