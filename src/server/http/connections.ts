@@ -15,16 +15,20 @@ import { pause } from "../../core/pause.js";
 import { ReadWindow } from "../../core/read-window.js";
 import type { Clock } from "../../ports/clock.js";
 import { SAFE_METHODS } from "./errors.js";
+import { SendWatch } from "./send-watch.js";
 
 interface Connection {
   readonly socket: Socket;
   readonly window: ReadWindow;
+  readonly sendWatch: SendWatch;
   /** What had been written to the socket when the window was adjusted last, or a pipeline began. */
   writtenBytes: number;
   /** Requests that have started and whose responses are not closed. */
   running: number;
   /** One of them is a write; then it is the only one. */
   writing: boolean;
+  /** Requests of a pipeline that may start before other clients have their turn. Below 0 while they have it. */
+  startsLeft: number;
   /** Of all requests, waiting ones too, in their order. */
   readonly open: ServerResponse[];
   readonly waiting: { readonly safe: boolean; readonly response: ServerResponse; readonly run: () => void }[];
@@ -41,6 +45,9 @@ const LEAVE_MS = 2_000;
 /** Whoever has asked nothing for so long will hardly do so at this very moment. */
 const QUIET_MS = 250;
 const LEAVE_POLL_MS = 20;
+/** What is answered from memory starts the next request in the same turn. */
+const STARTS_A_TURN = 32;
+const SWEEP_MS = 5_000;
 
 export class Connections {
   readonly #open = new Map<Socket, Connection>();
@@ -51,13 +58,21 @@ export class Connections {
     this.#clock = clock;
     // Else Node.js ends a connection as soon as its client has closed its sending side, with the answers still to come.
     Object.assign(server, { httpAllowHalfOpen: true });
+    server.once("listening", () =>
+      server.once(
+        "close",
+        clock.every(SWEEP_MS, () => this.#closeStalled()),
+      ),
+    );
     server.on("connection", (socket: Socket) => {
       const connection: Connection = {
         socket,
         window: new ReadWindow(),
+        sendWatch: new SendWatch(),
         writtenBytes: 0,
         running: 0,
         writing: false,
+        startsLeft: STARTS_A_TURN,
         open: [],
         waiting: [],
         quietSinceMs: clock.monotonicMs(),
@@ -124,6 +139,12 @@ export class Connections {
     return true;
   }
 
+  /** The answer to `request` will end its connection: no later one is carried out. */
+  endBehind({ socket }: IncomingMessage): void {
+    const connection = this.#open.get(socket);
+    if (connection !== undefined) connection.isOver = true;
+  }
+
   /** Closes what has no request under way, and has had none since `sinceMs`. */
   closeIdle(sinceMs = Number.POSITIVE_INFINITY): void {
     for (const [socket, { running, waiting, quietSinceMs }] of this.#open) {
@@ -135,16 +156,34 @@ export class Connections {
     for (const socket of this.#open.keys()) socket.destroy();
   }
 
+  #closeStalled(): void {
+    const nowMs = this.#clock.monotonicMs();
+    for (const [socket, { sendWatch }] of this.#open)
+      if (sendWatch.isStalled(socket, nowMs)) socket.destroy();
+  }
+
   #startNext(connection: Connection): void {
     // An answer has ended the connection. Its client sends the rest again elsewhere (RFC 9112 §9.6).
     if (!connection.socket.writable) return;
     for (let next = connection.waiting[0]; next !== undefined; next = connection.waiting[0]) {
       if (connection.writing || connection.running >= (next.safe ? connection.window.size : 1)) return;
+      if (connection.open.length > 1 && !this.#takeStart(connection)) return;
       connection.waiting.shift();
       connection.running += 1;
       connection.writing = !next.safe;
       next.run();
     }
+  }
+
+  /** False when the pipeline goes on in a later turn. */
+  #takeStart(connection: Connection): boolean {
+    connection.startsLeft -= 1;
+    if (connection.startsLeft !== -1) return connection.startsLeft >= 0;
+    setImmediate(() => {
+      connection.startsLeft = STARTS_A_TURN;
+      this.#startNext(connection);
+    });
+    return false;
   }
 
   #onClosed(connection: Connection, response: ServerResponse): void {

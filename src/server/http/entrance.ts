@@ -49,6 +49,7 @@ export class Entrance {
         ? new MinikeyError("PROTOCOL", "not a valid HTTP request: the Host header is missing")
         : guard.refusal(request, isForProbes);
     if (refusal !== undefined) {
+      if (isWithoutHost(request)) connections.endBehind(request);
       onEntered(refusal);
       return;
     }

@@ -6,14 +6,13 @@ export interface DeclaredRoute {
   readonly methods: readonly string[];
 }
 
-/** Sorted; empty when no route matches. */
-export function allowedMethods(routes: readonly DeclaredRoute[], path: string): string[] {
-  const methods = new Set<string>();
-  for (const route of routes) {
-    if (!toPattern(route.url).test(path)) continue;
-    for (const method of route.methods) methods.add(method);
-  }
-  return [...methods].sort();
+/** What it returns gives a path's methods, sorted; none when no route matches. */
+export function allowedMethodsBy(routes: readonly DeclaredRoute[]): (path: string) => string[] {
+  const patterns = routes.map(({ url, methods }) => ({ pattern: toPattern(url), methods }));
+  return (path) => {
+    const matching = patterns.filter(({ pattern }) => pattern.test(path));
+    return [...new Set(matching.flatMap(({ methods }) => methods))].sort();
+  };
 }
 
 const toPattern = (url: string): RegExp =>

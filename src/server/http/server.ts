@@ -33,7 +33,7 @@ import { Entrance } from "./entrance.js";
 import { answerFailure, toAnswer, toMinikeyError } from "./errors.js";
 import type { Answer, Headers } from "./exchange.js";
 import { Logins } from "./login.js";
-import { allowedMethods, type DeclaredRoute } from "./methods.js";
+import { allowedMethodsBy, type DeclaredRoute } from "./methods.js";
 import { registerDashboard } from "./pages/dashboard.js";
 import { registerFrontPage } from "./pages/front-page.js";
 import { registerOpenApi } from "./pages/openapi.js";
@@ -257,9 +257,12 @@ function collectRoutes(app: App): readonly DeclaredRoute[] {
 
 /** 405 with `Allow` where another method would do, else 404: before any body is looked at. */
 function refuseUnmatched(app: App, routes: readonly DeclaredRoute[]): void {
+  let allowedMethods: ((path: string) => string[]) | undefined;
   app.setNotFoundHandler((request, reply) => {
+    // All routes are declared by now.
+    allowedMethods ??= allowedMethodsBy(routes);
     const path = urlOf(request.raw).split("?")[0];
-    const allowed = allowedMethods(routes, path);
+    const allowed = allowedMethods(path);
     if (allowed.length === 0 || allowed.includes(request.method)) {
       const error = new MinikeyError(
         "NOT_FOUND",

@@ -6,12 +6,13 @@ import { spanOf } from "../../../collections/node.js";
 import { readingItems } from "../../../commands/collections/items-json.js";
 import { asBytes, type Bytes } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";
+import { shorten } from "../../../core/text.js";
 import { isCollection, VALUE_TYPES, type ValueType } from "../../../core/value-types.js";
 import { preferredType } from "../accept.js";
 import type { Exchange } from "../exchange.js";
 import type { HttpServices } from "../services.js";
 import { readBody } from "./body.js";
-import { type JsonObject, readJsonObject } from "./json-body.js";
+import { type JsonObject, readJsonObject, SHOWN_LENGTH_MAX } from "./json-body.js";
 import { overTurns } from "./next-turn.js";
 
 export const OCTETS = "application/octet-stream";
@@ -53,7 +54,7 @@ export async function readValue(
   if (body.length === 0) throw valueRequired();
 
   const members = await readJsonObject(body, ["value", "type", "ttl", "encoding"]);
-  const { type, value } = await typedValue(members);
+  const { type, value } = await typedValue(members, limits.valueBytesMax);
   if (value.length > limits.valueBytesMax) {
     throw new MinikeyError(
       "VALUE_TOO_LARGE",
@@ -79,7 +80,7 @@ export async function readJsonRequest(
   return readJsonObject(body, known);
 }
 
-async function typedValue(members: JsonObject): Promise<{ type: ValueType; value: Bytes }> {
+async function typedValue(members: JsonObject, bytesMax: number): Promise<{ type: ValueType; value: Bytes }> {
   const kind = members.kind("value");
   if (kind === undefined) throw valueRequired();
   const isPacked = members.choice("encoding", ["base64", "utf-8"]) === "base64";
@@ -91,11 +92,11 @@ async function typedValue(members: JsonObject): Promise<{ type: ValueType; value
     if (type === "json") throw new MinikeyError("BAD_REQUEST", 'a document has no "encoding"');
     return { type: "string", value: fromBase64(members.string("value") ?? "") };
   }
-  if (type === "json") return { type, value: withUniqueNames(members.json("value")) };
-  if (type === "string") members.string("value");
-  return kind === "string"
-    ? { type: "string", value: members.stringBytes("value") }
-    : { type: "json", value: withUniqueNames(members.json("value")) };
+  if (type === "string" && kind !== "string") members.string("value");
+  if (type !== "json" && kind === "string") return { type: "string", value: members.stringBytes("value") };
+  const text = members.json("value");
+  // One that is too large is refused as it is.
+  return { type: "json", value: text.length > bytesMax ? text : withUniqueNames(text) };
 }
 
 /** Compact text as documents are stored: of a name that comes twice the last value counts. */
@@ -121,7 +122,7 @@ function checkedTtl(seconds: number, shown: string): number {
   if (!(seconds > 0 && seconds <= TTL_SECONDS_MAX)) {
     throw new MinikeyError(
       "BAD_REQUEST",
-      `ttl: expected seconds, more than 0 and at most ${TTL_SECONDS_MAX}, got ${shown}`,
+      `ttl: expected seconds, more than 0 and at most ${TTL_SECONDS_MAX}, got ${shorten(shown, SHOWN_LENGTH_MAX)}`,
     );
   }
   return seconds;

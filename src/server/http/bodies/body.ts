@@ -3,8 +3,13 @@
  * unfinished requests, in both directions, has one together. Past it the answer is `OVERLOADED`.
  */
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { asBytes, type Bytes, concatBytes, EMPTY_BYTES } from "../../../core/bytes.js";
+import type { Bytes } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";
+import { BodyParts } from "./body-parts.js";
+
+/** Requests of up to this share of the bound, 64 KiB of 256 MiB, have more room: a few large ones do not keep all others out. */
+const SMALL_SHARE = 1 / 4_096;
+const ROOM_FOR_SMALL = 1.25;
 
 /** Bytes held for requests that are not finished. */
 export class HeldBytes {
@@ -36,7 +41,8 @@ export class HeldBytes {
     return {
       count,
       add: (sizeBytes) => {
-        if (!closed && this.#held > own && this.#held + sizeBytes > this.#max) {
+        const max = own + sizeBytes <= this.#max * SMALL_SHARE ? this.#max * ROOM_FOR_SMALL : this.#max;
+        if (!closed && this.#held > own && this.#held + sizeBytes > max) {
           throw new MinikeyError("OVERLOADED", "too much data in unfinished requests; try again");
         }
         count(sizeBytes);
@@ -58,24 +64,22 @@ export interface RequestBytes {
  */
 export function readBody(request: IncomingMessage, maxBytes: number, held: RequestBytes): Promise<Bytes> {
   return new Promise((resolve, reject) => {
-    const parts: Uint8Array[] = [];
-    let sizeBytes = 0;
+    const parts = new BodyParts();
     const finish = (settle: () => void): void => {
       request.off("data", onData).off("end", onEnd).off("error", onCut).off("close", onCut);
       settle();
     };
     const onData = (part: Uint8Array): void => {
-      sizeBytes += part.length;
       try {
-        if (sizeBytes > maxBytes) throw tooLarge(maxBytes);
+        if (parts.sizeBytes + part.length > maxBytes) throw tooLarge(maxBytes);
         held.add(part.length);
-        parts.push(part);
+        parts.add(part);
       } catch (error) {
         finish(() => reject(error));
       }
     };
     const onEnd = (): void => {
-      finish(() => resolve(joinParts(parts)));
+      finish(() => resolve(parts.join()));
     };
     const onCut = (): void => {
       finish(() => reject(incomplete()));
@@ -98,11 +102,6 @@ export function skipBody(request: IncomingMessage): Promise<void> {
 
 const incomplete = (): MinikeyError =>
   new MinikeyError("BAD_REQUEST", "the request ended before its body was complete");
-
-function joinParts(parts: readonly Uint8Array[]): Bytes {
-  if (parts.length === 0) return EMPTY_BYTES;
-  return parts.length === 1 ? asBytes(parts[0]) : concatBytes(parts);
-}
 
 function tooLarge(maxBytes: number): MinikeyError {
   return new MinikeyError("VALUE_TOO_LARGE", `the body is larger than ${maxBytes} bytes`);

@@ -12,9 +12,11 @@ import { type JsonKind, JsonScanner, type JsonSpan } from "./json-scanner.js";
 import { nextTurn } from "./next-turn.js";
 
 /** Bytes scanned before the event loop gets its turn: a few milliseconds' work. */
-const SCAN_SLICE_BYTES = 1_048_576;
+const SCAN_SLICE_BYTES = 262_144;
 /** Characters of a value that an error repeats. */
-const SHOWN_LENGTH_MAX = 60;
+export const SHOWN_LENGTH_MAX = 60;
+/** No known name is longer, however it is escaped. */
+const NAME_BYTES_MAX = 256;
 
 const WITH_ARTICLE: Record<JsonKind, string> = {
   string: "a string",
@@ -40,11 +42,14 @@ export async function readJsonObject(sent: Bytes, known: readonly string[]): Pro
   }
   const members = new Map<string, JsonSpan>();
   for (const { name: span, value } of scanner.members) {
-    const name = decodeString(body, span);
+    const name =
+      span.end - span.start > NAME_BYTES_MAX
+        ? body.utf8Slice(span.start + 1, span.start + NAME_BYTES_MAX)
+        : decodeString(body, span);
     if (!known.includes(name)) {
       throw new MinikeyError(
         "BAD_REQUEST",
-        `unknown member ${JSON.stringify(name)}: expected ${listed(known)}`,
+        `unknown member ${JSON.stringify(shorten(name, SHOWN_LENGTH_MAX))}: expected ${listed(known)}`,
       );
     }
     if (members.has(name)) throw new MinikeyError("BAD_REQUEST", `member "${name}" is given twice`);

@@ -16,6 +16,8 @@ export interface StoredValue {
 
 /** Bytes of text made into JSON before the event loop gets its turn: a millisecond or two of work. */
 const RENDER_SLICE_BYTES = 262_144;
+/** Three bytes make four characters, so that slices follow each other without padding. */
+const PACKED_SLICE_BYTES = 3 * RENDER_SLICE_BYTES;
 const JOINED_BYTES_A_TURN = 2 * 1024 * 1024;
 
 /** A promise where it may take several turns. */
@@ -40,11 +42,25 @@ export async function renderAtPath(
 function renderMember(head: string, type: ValueType, value: Bytes, tail: string): Rendered {
   if (isCollection(type)) return renderItems(`${head}"type":"${type}","value":`, type, value, tail);
   if (type === "json") return concatBytes([utf8ToBytes(`${head}"value":`), value, utf8ToBytes(tail)]);
-  if (!isUtf8(value)) return `${head}"value":"${toBase64(value)}","encoding":"base64"${tail}`;
+  if (!isUtf8(value)) return renderPacked(`${head}"value":"`, value, `","encoding":"base64"${tail}`);
   if (value.length > RENDER_SLICE_BYTES) {
     return escapeLong(value).then((parts) => wrapInTurns(`${head}"value":"`, parts, `"${tail}`));
   }
   return `${head}"value":${JSON.stringify(value.utf8Slice())}${tail}`;
+}
+
+function renderPacked(head: string, value: Bytes, tail: string): Rendered {
+  if (value.length <= PACKED_SLICE_BYTES) return head + toBase64(value) + tail;
+  return packLong(value).then((parts) => wrapInTurns(head, parts, tail));
+}
+
+async function packLong(value: Bytes): Promise<Bytes[]> {
+  const parts: Bytes[] = [];
+  for (let start = 0; start < value.length; start += PACKED_SLICE_BYTES) {
+    parts.push(utf8ToBytes(toBase64(value.subarray(start, start + PACKED_SLICE_BYTES))));
+    await nextTurn();
+  }
+  return parts;
 }
 
 async function renderItems(
