@@ -119,6 +119,11 @@ export class EventualCoordinator {
     return this.#forwarded.hasLeftFor(group, levelsOf(route).write);
   }
 
+  /** Whether some command waits for replicas: a write that needs fewer would not. */
+  hasRetries(): boolean {
+    return !this.#retryQueue.isEmpty;
+  }
+
   /** Carries out a command that is not refused. */
   start(command: PlacedCommand): void {
     const { spec, args, partition, kind, route, context, sink: told } = command;

@@ -10,6 +10,9 @@ import type { GroupId, NodeId } from "../../../core/ids.js";
 import type { EventualLevel } from "../../protocol/levels.js";
 import type { EventualHost } from "../parts.js";
 
+/** So long after a write the other replicas may still lack it. */
+const SPREAD_MS = 1_000;
+
 export interface ForwardedWrite {
   /** False when it cannot go there now. Else `onRefused` or `onEnd` follows, later. */
   sendTo(node: NodeId): boolean;
@@ -20,6 +23,8 @@ export interface ForwardedWrite {
 /** Of those of a partition that have sought a taker, at whichever level. */
 interface LastWrite {
   takenBy?: NodeId;
+  /** When any was taken last. */
+  takenMs: number;
 }
 
 export class WriteLine {
@@ -40,6 +45,11 @@ export class WriteLine {
     return this.#last.takenBy;
   }
 
+  /** Whether the last taker may be alone with a write. Another would make `APPEND` of the value before, and its outcome would win. */
+  isTakerAhead(nowMs: number): boolean {
+    return nowMs - this.#last.takenMs < SPREAD_MS;
+  }
+
   get isEmpty(): boolean {
     return this.#writes.size === 0;
   }
@@ -54,6 +64,10 @@ export class WriteLine {
   onFound(node: NodeId): void {
     this.#last.takenBy = node;
     this.#taker = node;
+  }
+
+  onTaken(nowMs: number): void {
+    this.#last.takenMs = nowMs;
   }
 
   /** One that was sent has not been taken: it waits for its turn again. */
@@ -107,7 +121,7 @@ export class ForwardedWrites {
   lineOf(group: GroupId, level: EventualLevel): WriteLine {
     let lines = this.#lines.get(group);
     if (lines === undefined) {
-      const last: LastWrite = {};
+      const last: LastWrite = { takenMs: Number.NEGATIVE_INFINITY };
       lines = { one: new WriteLine(last), quorum: new WriteLine(last), all: new WriteLine(last) };
       this.#lines.set(group, lines);
     }

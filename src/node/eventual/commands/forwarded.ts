@@ -111,7 +111,8 @@ export class ForwardedCommand implements Asker, ForwardedWrite {
     const holders = host.holdersOf(group);
     const taker = line.lastTaker;
     if (taker !== undefined && holders.includes(taker) && this.#mayAsk(taker) && this.#askOne(taker)) return;
-    for (const node of holders) if (this.#mayAsk(node) && this.#askOne(node)) return;
+    const others = taker !== undefined && holders.includes(taker) && this.#waitsFor(taker) ? [] : holders;
+    for (const node of others) if (this.#mayAsk(node) && this.#askOne(node)) return;
     // Each is asked once, however long it takes: it may have sent a long answer.
     if (this.#open > 0) return;
     this.#tried.clear();
@@ -125,6 +126,13 @@ export class ForwardedCommand implements Asker, ForwardedWrite {
       this.#isBehind = false;
     } else if (retryQueue.isClosed) this.#finish(nodeStopping());
     else this.#giveUp(tooFewReachable(level, holders.length, 0));
+  }
+
+  /** One that is only busy is not left while others may lack what it has taken. */
+  #waitsFor(taker: NodeId): boolean {
+    const { host, line } = this.#parts;
+    if (!this.#command.isWrite || !this.#isBusy) return false;
+    return host.transport.isUp(taker) && line.isTakerAhead(host.clock.monotonicMs());
   }
 
   #mayAsk(node: NodeId): boolean {
@@ -151,8 +159,9 @@ export class ForwardedCommand implements Asker, ForwardedWrite {
     reader.expectEnd();
     this.#open -= 1;
     if (this.#isDone) return;
-    const { line } = this.#parts;
+    const { host, line } = this.#parts;
     if (reply !== undefined && !isElsewhere(reply)) {
+      if (this.#command.isWrite) line.onTaken(host.clock.monotonicMs());
       if (this.#command.isWrite && !this.#hasCompany) line.onFound(from);
       this.#finish(reply);
       return;

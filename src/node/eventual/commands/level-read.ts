@@ -36,7 +36,17 @@ import { groupOfKey } from "../../requests/reads/local-reads.js";
 import type { CommandReplica, EventualHost } from "../parts.js";
 import { answerTooLarge, storedRecords } from "./answer-size.js";
 import type { ForwardedWrites } from "./forwarded-writes.js";
-import { BUSY, DONE, encodeFetch, encodeRepair, FETCHED, MOVED, readOutcome, TOO_LARGE } from "./frames.js";
+import {
+  BUSY,
+  DONE,
+  encodeFetch,
+  encodeRepair,
+  FETCHED,
+  MOVED,
+  NOT_HERE,
+  readOutcome,
+  TOO_LARGE,
+} from "./frames.js";
 import type { Asker, PeerRequests, Unanswered } from "./peer-requests.js";
 import type { RetryQueue } from "./retry-queue.js";
 
@@ -100,6 +110,8 @@ class Share {
   busy: NodeId[] = [];
   /** Some replica knows another view. */
   isBehind = false;
+  /** Some replica is not complete: one that is new counts in the map a moment before it is. */
+  hasIncomplete = false;
 
   constructor(group: GroupId, view: number) {
     this.group = group;
@@ -223,6 +235,7 @@ export class LevelRead {
     }
     if (outcome === BUSY) share.busy.push(from);
     if (outcome === MOVED) share.isBehind = true;
+    if (outcome === NOT_HERE) share.hasIncomplete = true;
     if (answer === undefined) this.#ask(share);
     else share.answers.set(from, answer);
   }
@@ -239,11 +252,15 @@ export class LevelRead {
   #giveUpIfShort(share: Share): void {
     const { answers, open, needed, replicas, busy, isBehind } = share;
     if (this.#isOver(share) || answers.size + open >= needed) return;
-    const isPassing = isBehind || this.#parts.host.isMoving(share.group);
+    const { host, retryQueue } = this.#parts;
+    const isPassing =
+      isBehind ||
+      host.isMoving(share.group) ||
+      (share.hasIncomplete && retryQueue.hasJustChanged(share.group));
     if (isPassing && this.#startAgain(share.group)) return;
     const isBusy = busy.length > 0;
     if (isBusy && this.#askAgain(share)) return;
-    if (this.#parts.retryQueue.isClosed) this.#fail(nodeStopping());
+    if (retryQueue.isClosed) this.#fail(nodeStopping());
     else this.#fail(isBusy ? tooMuchToDo() : tooFewAnswered(this.#reading.level, replicas, answers.size));
   }
 

@@ -34,6 +34,10 @@ export class RetryQueue {
     return this.#isClosed;
   }
 
+  get isEmpty(): boolean {
+    return this.#waiting.length === 0;
+  }
+
   /** Some command waits for the group, or for one that it has taken over from: a write that comes now must not overtake it. */
   isWaiting(group: GroupId): boolean {
     if (this.#waiting.length === 0) return false;
@@ -59,8 +63,13 @@ export class RetryQueue {
    * when the command is to be refused. Commands try again in the order in which they came.
    */
   wait(group: GroupId, deadlineMs: number, retry: () => void): boolean {
-    const isLasting = this.#host.clock.monotonicMs() - this.#changedMs(group) > RETRY_WINDOW_MS;
-    return (!isLasting || this.#host.isMoving(group)) && this.waitForRoom(group, deadlineMs, retry);
+    const isPassing = this.hasJustChanged(group) || this.#host.isMoving(group);
+    return isPassing && this.waitForRoom(group, deadlineMs, retry);
+  }
+
+  /** Whether the partition may have got or lost a replica a moment ago. */
+  hasJustChanged(group: GroupId): boolean {
+    return this.#host.clock.monotonicMs() - this.#changedMs(group) <= RETRY_WINDOW_MS;
   }
 
   /** As `wait`, for replicas that can be reached and have too much to do. */

@@ -433,7 +433,7 @@ export class PartitionLinks implements Peers {
       if (peer.progress.behind(state.vector.get(self)) !== undefined) this.wake();
     }
     if (everywhere > state.hints.from) state.hints.forget(everywhere);
-    this.trees.sweep(nowMs);
+    this.trees.sweep(nowMs, graceMs);
     this.#rounds.sweep(nowMs);
     this.departure.advance(nowMs);
   }

@@ -111,9 +111,9 @@ export class PartitionTrees {
     this.#unhinted.clear();
   }
 
-  sweep(nowMs: number): void {
-    this.#asking?.tick(nowMs);
-    this.#answering?.tick(nowMs);
+  sweep(nowMs: number, graceMs: number): void {
+    this.#asking?.tick(nowMs - graceMs);
+    this.#answering?.tick(nowMs - graceMs);
     if (nowMs < this.#lookMs) return;
     this.#lookMs = nowMs + LOOK_MS;
     this.#lookBehind(nowMs);

@@ -26,7 +26,7 @@ export interface RoundLinks {
   readonly merged: number;
   inBackground(step: Step): void;
   standing(): Standing;
-  standingOf(replica: ReplicaId): Standing | undefined;
+  tellAll(wantsAnswer: boolean): void;
 }
 
 export class TombstoneRounds {
@@ -98,9 +98,8 @@ export class TombstoneRounds {
     this.#mark = state.markTombstones();
     this.#tombstonesBefore = state.tombstones;
     this.#round.begin(state.vector, { origin: self, number: given }, members, others);
-    for (const other of others) {
-      const standing = this.#links.standingOf(other);
-      if (standing !== undefined) this.#round.onStanding(other, standing);
-    }
+    // What they said before does not count. An expiry changes no vector, and its drop would raise the floor beyond what one
+    // that is cut off has written since.
+    this.#links.tellAll(true);
   }
 }

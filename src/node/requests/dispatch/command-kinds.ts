@@ -18,6 +18,8 @@ export interface CommandKindsParts {
     isSliced(spec: CommandSpec, args: Args): boolean;
     /** Whether a write to the partition would overtake some that were passed on. */
     hasWritesLeft(group: GroupId, route: Route): boolean;
+    /** Whether some command waits for replicas: a write that needs fewer would not. */
+    hasRetries(): boolean;
   };
 }
 
@@ -45,8 +47,7 @@ export class CommandKinds {
     if (spec.isStaged) return "script";
     if (route.eventual !== undefined && spec.access === "write") {
       const { lastWriteLevel = route.eventual.write } = order;
-      // It would start together with those that wait, and writes that are passed on keep their order only within a level.
-      if (order.hasWaiting && lastWriteLevel !== route.eventual.write) return "alone";
+      if (lastWriteLevel !== route.eventual.write && this.#mayHaveWaitingWrites(order)) return "alone";
     }
     if (route.eventual !== undefined && this.#mayOvertake(partition, route, order)) return "alone";
     if (route.eventual !== undefined && partition === -1)
@@ -76,6 +77,11 @@ export class CommandKinds {
     if (wantsPlaces && this.#parts.eventual.isDirectInAll(spec, args, route))
       return isWrite ? "write" : "read";
     return kindOf(spec, -1, false);
+  }
+
+  /** Writes that wait, are passed on or are tried again keep their order only within a level. */
+  #mayHaveWaitingWrites(order: ContextOrder): boolean {
+    return order.hasWaiting || (order.hasWideWrites && this.#parts.eventual.hasRetries());
   }
 
   /** Writes of the context may be among those that are left, and nothing waits for them so far. */

@@ -160,7 +160,7 @@ export class PartitionNode {
     this.links = new EventualLinks({
       clock,
       background,
-      congestion: { graceMs: () => 0 },
+      congestion: { graceMs: () => this.partition.congestion.graceMs },
       random: world.random.fork(),
       logger: {
         debug: () => undefined,
@@ -318,6 +318,8 @@ export class EventualPartition {
   /** The latest. */
   map: ClusterMap;
   weather: Weather = { lost: 0, twice: 0, late: 0 };
+  /** How long each frame is on its way, and how much longer than usual the nodes wait. */
+  congestion = { delayMs: 1, graceMs: 0 };
   /** Bytes that were handed to the network. */
   sentBytes = 0;
   /** Of what went on by itself. */
@@ -459,7 +461,7 @@ export class EventualPartition {
     if (random.below(1000) < lost) return true;
     const copies = random.below(1000) < twice ? 2 : 1;
     for (let i = 0; i < copies; i += 1) {
-      const delayMs = random.below(1000) < late ? random.below(3_000) : 1;
+      const delayMs = random.below(1000) < late ? random.below(3_000) : this.congestion.delayMs;
       this.world.schedule(delayMs, () => this.#arrive(from, to, asBytes(frame)));
     }
     return true;

@@ -84,6 +84,21 @@ test("a write waits for a replica that is busy, also while another is being fill
   assert.equal(await n1.ask(["GET", "k"]), "second");
 });
 
+test("a busy replica is not left for one that may lack what it has just taken, until that has had its time", async () => {
+  const peers = await twoHolders();
+  const [n1, n2] = peers.nodes;
+  const replica = n2.lone ?? assert.fail();
+  assert.equal(await n1.ask(["APPEND", "k", "ab"]), 3);
+  replica.lag = "behind";
+  const { answers } = n1.submit(["APPEND", "k", "c"]);
+  await peers.pass(500);
+  replica.lag = "none";
+  await peers.pass(100);
+  assert.deepEqual(answers, [4]);
+  replica.lag = "behind";
+  assert.equal(await n1.ask(["GETSET", "k", "x"]), "3");
+});
+
 test("a replica that has no room for its answer says so: the next is asked at once", async () => {
   const peers = await twoHolders();
   const long = "x".repeat(1_000);

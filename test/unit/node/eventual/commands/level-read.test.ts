@@ -149,6 +149,17 @@ test("a replica that is not complete counts for nothing, wherever it is", async 
   assert.equal(await n1.ask(["GET", "k"]), "w");
 });
 
+test("one that the map has counted just now is waited for until it is complete", async () => {
+  const peers = await Peers.start([{}, { isFounder: false }]);
+  const [n1, n2] = peers.nodes;
+  await n1.ask(["SET", "k", "v"]);
+  const { answers } = n1.submit(["GET", "k"], ALL);
+  await peers.pass(200);
+  n2.lone?.replica.becomeComplete();
+  await peers.pass(200);
+  assert.deepEqual(answers, ["v"]);
+});
+
 test("a node without a replica asks others at every level", async () => {
   const peers = await Peers.start([{ hasReplica: false }, {}, {}, {}]);
   const [n1, n2, , n4] = peers.nodes;

@@ -159,3 +159,21 @@ test("commands of one connection are carried out in order, whatever they have to
     Array.from({ length: 40 }, (_, i) => (i % 2 === 0 ? "OK" : `${(i - 1) / 2}`)),
   );
 });
+
+test("a write at one does not overtake one of its connection that waits for a majority to be back", async () => {
+  const { cluster, keyspace } = await eventualCluster(3);
+  await pass(cluster, 3_000);
+  const [first, ...others] = cluster.nodes;
+  const heals = others.map(({ id }) => cluster.world.network.cut(first.id, id));
+  await pass(cluster, 50);
+  const context = newContext({ keyspace, writeLevel: "quorum" });
+  const answers: unknown[] = [];
+  cluster.submissions.submit(first, ["SET", "key", "first"], context, (answer) => answers.push(answer));
+  context.writeLevel = "one";
+  cluster.submissions.submit(first, ["SET", "key", "second"], context, (answer) => answers.push(answer));
+  await pass(cluster, 100);
+  for (const heal of heals) heal();
+  await until(cluster, "both are answered", () => answers.length === 2);
+  assert.deepEqual(answers, ["OK", "OK"]);
+  assert.equal(await ask(cluster, first, ["GET", "key"], { keyspace }), "second");
+});

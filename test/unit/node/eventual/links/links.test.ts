@@ -165,6 +165,17 @@ test("a replica with an empty disk answers once it has compared with the others,
   await partition.until(() => partition.isEqual, 5_000, "equal, and of one mind of who is gone");
 });
 
+test("so it does over congested connections, where each answer takes seconds", async () => {
+  const partition = await new EventualPartition(new World(7), { nodes: 2 }).start();
+  const [a, b] = partition.nodes;
+  await put(a, "SET", "k", "v");
+  await partition.pass(100);
+  partition.congestion = { delayMs: 2_000, graceMs: 12_000 };
+  await partition.wipe(b);
+  await partition.until(() => b.replica.isComplete, 120_000, "complete");
+  assert.equal(b.read("GET", "k"), "v");
+});
+
 test("a replica that has become complete counts for the others a moment later", async () => {
   const partition = await new EventualPartition(new World(7), { nodes: 5 }).start();
   const [a, b, c] = partition.nodes;
@@ -254,6 +265,23 @@ test("a tombstone goes when every replica has it, and not while one is away", as
     "no tombstones",
   );
   for (const node of partition.nodes) assert.equal(node.read("GET", "k"), null);
+});
+
+test("the first expiry of a counter does not undo what a replica that is cut off has written, whatever expires meanwhile", async () => {
+  const partition = await new EventualPartition(new World(9), { nodes: 2 }).start();
+  const [a, b] = partition.nodes;
+  await partition.pass(100);
+  for (const key of ["deleted", "set"]) await put(a, "INCRBY", key, "5");
+  await put(a, "SET", "other", "v", "PX", "3500");
+  await partition.pass(3_000);
+  partition.cut(a, b);
+  await put(b, "DEL", "deleted");
+  await put(b, "SET", "set", "100");
+  await partition.pass(5_000);
+  for (const key of ["deleted", "set"]) await put(a, "EXPIRE", key, "1000");
+  partition.heal();
+  await partition.until(() => partition.isEqual, 20_000, "equal");
+  assert.deepEqual([a.read("GET", "deleted"), a.read("GET", "set")], [null, "100"]);
 });
 
 test("an incomplete replica counts for no level", async () => {
