@@ -4,15 +4,17 @@ import { uniqueNames } from "../../../codec/json-canonical.js";
 import { JsonTextScanner } from "../../../codec/json-text.js";
 import { spanOf } from "../../../collections/node.js";
 import { readingItems } from "../../../commands/collections/items-json.js";
-import { asBytes, type Bytes } from "../../../core/bytes.js";
+import type { Bytes } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";
 import { shorten } from "../../../core/text.js";
 import { isCollection, VALUE_TYPES, type ValueType } from "../../../core/value-types.js";
+import type { Work } from "../../../core/work.js";
 import { preferredType } from "../accept.js";
 import type { Exchange } from "../exchange.js";
 import type { HttpServices } from "../services.js";
 import { readBody } from "./body.js";
 import { type JsonObject, readJsonObject, SHOWN_LENGTH_MAX } from "./json-body.js";
+import { unpacking } from "./long-strings.js";
 import { overTurns } from "./next-turn.js";
 
 export const OCTETS = "application/octet-stream";
@@ -23,6 +25,7 @@ const JSON_MEDIA_TYPE = "application/json";
  */
 const JSON_BYTES_PER_BYTE_MAX = 6;
 const JSON_OVERHEAD_BYTES = 65_536;
+const LONG_DOCUMENT_BYTES = 262_144;
 /** Over 300 years: far enough, and every sum with a date stays exact. */
 const TTL_SECONDS_MAX = 1e10;
 
@@ -54,7 +57,7 @@ export async function readValue(
   if (body.length === 0) throw valueRequired();
 
   const members = await readJsonObject(body, ["value", "type", "ttl", "encoding"]);
-  const { type, value } = await typedValue(members, limits.valueBytesMax);
+  const { type, value } = await overTurns(typedValue(members, limits.valueBytesMax));
   if (value.length > limits.valueBytesMax) {
     throw new MinikeyError(
       "VALUE_TOO_LARGE",
@@ -80,23 +83,24 @@ export async function readJsonRequest(
   return readJsonObject(body, known);
 }
 
-async function typedValue(members: JsonObject, bytesMax: number): Promise<{ type: ValueType; value: Bytes }> {
+function* typedValue(members: JsonObject, bytesMax: number): Work<{ type: ValueType; value: Bytes }> {
   const kind = members.kind("value");
   if (kind === undefined) throw valueRequired();
   const isPacked = members.choice("encoding", ["base64", "utf-8"]) === "base64";
-  const type = members.choice("type", VALUE_TYPES);
-  if (type !== undefined && isCollection(type)) {
-    return { type, value: await overTurns(readingItems(type, spanOf(members.json("value")), isPacked)) };
-  }
-  if (isPacked) {
-    if (type === "json") throw new MinikeyError("BAD_REQUEST", 'a document has no "encoding"');
-    return { type: "string", value: fromBase64(members.string("value") ?? "") };
-  }
-  if (type === "string" && kind !== "string") members.string("value");
-  if (type !== "json" && kind === "string") return { type: "string", value: members.stringBytes("value") };
+  const type = members.choice("type", VALUE_TYPES) ?? (isPacked || kind === "string" ? "string" : "json");
   const text = members.json("value");
+  if (isCollection(type)) return { type, value: yield* readingItems(type, spanOf(text), isPacked) };
+  if (type === "string") {
+    const bytes = yield* members.stringBytes("value");
+    return { type, value: isPacked ? yield* fromBase64(bytes) : bytes };
+  }
+  if (isPacked) throw new MinikeyError("BAD_REQUEST", 'a document has no "encoding"');
   // One that is too large is refused as it is.
-  return { type: "json", value: text.length > bytesMax ? text : withUniqueNames(text) };
+  if (text.length > bytesMax) return { type, value: text };
+  const value = withUniqueNames(text);
+  // The node goes through it once more.
+  if (text.length > LONG_DOCUMENT_BYTES) yield;
+  return { type, value };
 }
 
 /** Compact text as documents are stored: of a name that comes twice the last value counts. */
@@ -108,12 +112,10 @@ function withUniqueNames(text: Bytes): Bytes {
 
 const valueRequired = (): MinikeyError => new MinikeyError("BAD_REQUEST", "Value is required");
 
-function fromBase64(text: string): Bytes {
-  const bytes = Buffer.from(text, "base64");
-  if (bytes.toString("base64") !== text) {
-    throw new MinikeyError("BAD_REQUEST", '"value" is not base64 (RFC 4648 §4, with padding)');
-  }
-  return asBytes(bytes);
+function* fromBase64(text: Bytes): Work<Bytes> {
+  const bytes = yield* unpacking(text);
+  if (bytes !== undefined) return bytes;
+  throw new MinikeyError("BAD_REQUEST", '"value" is not base64 (RFC 4648 §4, with padding)');
 }
 
 const numberFrom = (text: string): number => (/^\d+(\.\d+)?$/.test(text) ? Number(text) : Number.NaN);

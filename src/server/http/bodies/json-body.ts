@@ -4,19 +4,21 @@
  */
 import { isUtf8 } from "node:buffer";
 import { assert } from "../../../core/assert.js";
-import { type Bytes, utf8ToBytes } from "../../../core/bytes.js";
+import type { Bytes } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";
 import { shorten } from "../../../core/text.js";
+import { atOnce, type Work } from "../../../core/work.js";
 import { invalidUtf8At } from "../text.js";
 import { type JsonKind, JsonScanner, type JsonSpan } from "./json-scanner.js";
+import { unescaping } from "./long-strings.js";
 import { nextTurn } from "./next-turn.js";
 
 /** Bytes scanned before the event loop gets its turn: a few milliseconds' work. */
 const SCAN_SLICE_BYTES = 262_144;
 /** Characters of a value that an error repeats. */
 export const SHOWN_LENGTH_MAX = 60;
-/** No known name is longer, however it is escaped. */
-const NAME_BYTES_MAX = 256;
+/** More than those characters take, and than any known name, however it is escaped. */
+const SHOWN_BYTES_MAX = 256;
 
 const WITH_ARTICLE: Record<JsonKind, string> = {
   string: "a string",
@@ -43,8 +45,8 @@ export async function readJsonObject(sent: Bytes, known: readonly string[]): Pro
   const members = new Map<string, JsonSpan>();
   for (const { name: span, value } of scanner.members) {
     const name =
-      span.end - span.start > NAME_BYTES_MAX
-        ? body.utf8Slice(span.start + 1, span.start + NAME_BYTES_MAX)
+      span.end - span.start > SHOWN_BYTES_MAX
+        ? body.utf8Slice(span.start + 1, span.start + SHOWN_BYTES_MAX)
         : decodeString(body, span);
     if (!known.includes(name)) {
       throw new MinikeyError(
@@ -85,15 +87,14 @@ export class JsonObject {
     return this.#text.subarray(span.start, span.end);
   }
 
-  /** The UTF-8 bytes of a member that is a string. Rejects a lone surrogate: it has no UTF-8 form. */
-  stringBytes(name: string): Bytes {
+  /** The UTF-8 bytes of a member, which exists. Throws `BAD_REQUEST` when it is no string, or has no UTF-8 form. */
+  *stringBytes(name: string): Work<Bytes> {
     const span = this.#members.get(name)!;
-    if (!span.escaped) return this.#text.subarray(span.start + 1, span.end - 1);
-    const text = decodeString(this.#text, span);
-    if (/\p{Surrogate}/u.test(text)) {
-      throw new MinikeyError("BAD_REQUEST", `"${name}" holds half of a surrogate pair, which UTF-8 cannot`);
-    }
-    return utf8ToBytes(text);
+    if (span.kind !== "string") throw this.#wrong(name, "a string");
+    const text = this.#text.subarray(span.start + 1, span.end - 1);
+    const bytes = span.escaped ? yield* unescaping(text) : text;
+    if (bytes !== undefined) return bytes;
+    throw new MinikeyError("BAD_REQUEST", `"${name}" holds half of a surrogate pair, which UTF-8 cannot`);
   }
 
   /** Undefined when missing; `BAD_REQUEST` when not a string. */
@@ -120,10 +121,7 @@ export class JsonObject {
       inner.set(key, member.value);
     }
     const members = new JsonObject(text, inner);
-    return [...inner.keys()].map((key) => {
-      if (members.kind(key) === "string") return [key, members.stringBytes(key).utf8Slice()] as const;
-      throw members.#wrong(key, "a string");
-    });
+    return [...inner.keys()].map((key) => [key, atOnce(members.stringBytes(key)).utf8Slice()] as const);
   }
 
   /** Undefined when missing; `BAD_REQUEST` when not one of `choices`. */
@@ -153,7 +151,7 @@ export class JsonObject {
   }
 
   #wrong(name: string, expected: string): MinikeyError {
-    const shown = shorten(this.json(name).utf8Slice(), SHOWN_LENGTH_MAX);
+    const shown = shorten(this.json(name).subarray(0, SHOWN_BYTES_MAX).utf8Slice(), SHOWN_LENGTH_MAX);
     return new MinikeyError("BAD_REQUEST", `"${name}": expected ${expected}, got ${shown}`);
   }
 }

@@ -1,6 +1,5 @@
 /** Commands as JSON carries them: lists of words. A word is a text, a number, or `{"base64": …}` for other bytes. */
 import { type Word } from "../../../commands/words.js";
-import { utf8ToBytes } from "../../../core/bytes.js";
 import { MinikeyError } from "../../../core/errors.js";
 import type { JsonObject } from "../bodies/json-body.js";
 
@@ -40,7 +39,7 @@ function wordsFrom(value: unknown): Words {
 function wordFrom(word: unknown): Word {
   if (typeof word === "string") {
     if (/\p{Surrogate}/u.test(word)) throw wrong("a word holds half of a surrogate pair, which UTF-8 cannot");
-    return utf8ToBytes(word);
+    return word;
   }
   const base64 = (word as { readonly base64?: unknown } | null)?.base64;
   if (typeof base64 === "string") {
