@@ -33,7 +33,7 @@ import { toLimit } from "./limit-options.js";
 import { Listening } from "./listening.js";
 import type { Password } from "./login.js";
 import { type ConnectionListener, IN_FLIGHT_MAX, NodeConnection } from "./node-connection.js";
-import { Outgoing, withOwnBytes } from "./outgoing.js";
+import { FIRST_PLACE, Outgoing, withOwnBytes } from "./outgoing.js";
 import { Retries } from "./retries.js";
 import { SendQueue } from "./send-queue.js";
 import { Sessions } from "./session.js";
@@ -108,7 +108,7 @@ export class FailoverChannel implements Channel {
   #cancelBackoff: CancelTimer | undefined;
   #isFlushScheduled = false;
   #pending = 0;
-  #lastPlace = 0;
+  #lastPlace = FIRST_PLACE;
   #isClosing = false;
   /** What is said to those who come after `close`. */
   #refusal = clientClosed();
@@ -139,7 +139,7 @@ export class FailoverChannel implements Channel {
       submit: (request) => this.submit(request),
       // A trial has to stay the first.
       submitFirst: (request) =>
-        this.#trial === undefined ? this.#enqueue(request, 0) : this.submit(request),
+        this.#trial === undefined ? this.#enqueue(request, FIRST_PLACE) : this.submit(request),
     });
   }
 
@@ -479,13 +479,13 @@ export class FailoverChannel implements Channel {
   #onReply(outgoing: Outgoing, reply: WireReply): void {
     if (outgoing === this.#changing) this.#onChanged(outgoing, reply);
     if (!(reply instanceof MinikeyError) || outgoing.isAnswered) {
-      this.#rounds.beginAnew();
+      if (outgoing.place !== FIRST_PLACE) this.#rounds.beginAnew();
       if (outgoing.isAnswered) this.#listening.onLateAnswer(outgoing.request.args);
       outgoing.answer(reply);
     } else if (reply.code === "NOT_READY" || reply.code === "STOPPING") {
       outgoing.lastError = reply;
-      // Refused before anything was done; a numbered write may have been sent before this attempt.
-      if (outgoing.sequence === 0) outgoing.wasSent = false;
+      // Refused before anything was done; a write that is sent again may have been before this attempt.
+      if (outgoing.sequence === 0 && !outgoing.isUncertain) outgoing.wasSent = false;
       this.#isRetiring = true;
       this.#refused.push(outgoing);
     } else {

@@ -14,7 +14,7 @@ import { type Address, formatAddress } from "./address.js";
 import { mayTellVersion } from "./command-kinds.js";
 import type { ConnectionSettings } from "./connection-settings.js";
 import { askForPassword, explainRefusal, helloLogin } from "./login.js";
-import type { Outgoing } from "./outgoing.js";
+import { FIRST_PLACE, type Outgoing } from "./outgoing.js";
 import { ReplyParser } from "./reply-parser.js";
 import { RequestWriter } from "./request-writer.js";
 import { StallWatch } from "./stall-watch.js";
@@ -363,7 +363,7 @@ export class NodeConnection {
     if ("onControlReply" in item) {
       item.onControlReply(reply);
     } else {
-      this.#inFlightMax = Math.min(this.#inFlightMax + 1, IN_FLIGHT_MAX);
+      if (item.place !== FIRST_PLACE) this.#inFlightMax = Math.min(this.#inFlightMax + 1, IN_FLIGHT_MAX);
       this.#listener.onReply(item, reply);
     }
   }

@@ -2,6 +2,9 @@
 import { MinikeyError } from "../core/errors.js";
 import type { WireReply, WireRequest } from "./wire.js";
 
+/** The place of a subscription that is renewed. Its answer does not show that a connection bears the commands of callers. */
+export const FIRST_PLACE = 0;
+
 export class Outgoing {
   readonly request: WireRequest;
   /** Among those that wait, the lowest is sent first. */

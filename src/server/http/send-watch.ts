@@ -4,9 +4,17 @@ import type { Socket } from "node:net";
 /** As nginx's `send_timeout`. */
 const UNREAD_MS_MAX = 60_000;
 
-/** Of one long write, only the handle knows how much has left. */
-const queuedBytesOf = (socket: Socket): number =>
-  (socket as Socket & { _handle?: { writeQueueSize?: number } | null })._handle?.writeQueueSize ?? 0;
+interface Handle {
+  readonly writeQueueSize?: number;
+  /** Of TLS: that of TCP. */
+  readonly _parent?: Handle | null;
+}
+
+/** Of one long write, only the handle of TCP knows how much has left. */
+function queuedBytesOf(socket: Socket): number {
+  const handle = (socket as Socket & { _handle?: Handle | null })._handle;
+  return (handle?._parent ?? handle)?.writeQueueSize ?? 0;
+}
 
 export class SendWatch {
   #sentBytes = -1;

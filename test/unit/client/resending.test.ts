@@ -34,9 +34,18 @@ test("a write that a lost attempt may have carried out is not called not applied
 });
 
 test("a change of settings is sent again, and without an answer its outcome is unknown", async (t) => {
-  const { node, client } = await start(t, () => HANG_UP, { timeoutMs: 1_000 });
+  const { node, client } = await start(t, () => HANG_UP, { timeoutMs: 2_000 });
+  await client.ready();
   await assert.rejects(client.command("ACL", "SETUSER", "bob"), { outcome: "unknown" });
   assert.ok(node.received.length > 1);
+});
+
+test("so it is when the node has been stopping since", async (t) => {
+  const script: Script = (_, { connections }) =>
+    connections === 1 ? HANG_UP : "-STOPPING the node is stopping\r\n";
+  const { client } = await start(t, script, { timeoutMs: 1_000 });
+  await client.ready();
+  await assert.rejects(client.command("ACL", "SETUSER", "bob"), { outcome: "unknown" });
 });
 
 test("writes that come back while there is no connection keep their order", async (t) => {
@@ -69,6 +78,15 @@ test("a write that needs a new number is not stuck in front of those that fill a
 
 test("a read that ends every connection fails, and the calls behind it go on", async (t) => {
   const { node, client } = await start(t, (command) => (command === "GET huge" ? HANG_UP : ":1\r\n"));
+  const [read, write] = await Promise.allSettled([client.getBuffer("huge"), client.incr("n")]);
+  assert.deepEqual([read.status, write], ["rejected", { status: "fulfilled", value: 1 }]);
+  assert.ok(node.connections <= 5, `${node.connections} connections`);
+});
+
+test("so they do when each new connection begins with a subscription", async (t) => {
+  const answers: Record<string, Answer> = { "GET huge": HANG_UP, "SUBSCRIBE a": CONFIRMATION };
+  const { node, client } = await start(t, (command) => answers[command] ?? ":1\r\n");
+  await client.subscribe("a", () => undefined);
   const [read, write] = await Promise.allSettled([client.getBuffer("huge"), client.incr("n")]);
   assert.deepEqual([read.status, write], ["rejected", { status: "fulfilled", value: 1 }]);
   assert.ok(node.connections <= 5, `${node.connections} connections`);

@@ -1,10 +1,14 @@
 /** What one HTTP client may take of the node's memory and time. */
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
-import { connect } from "node:net";
+import { once } from "node:events";
+import { type AddressInfo, connect, type Socket } from "node:net";
 import { type TestContext, test } from "node:test";
+import { connect as connectTls, createServer } from "node:tls";
 import { BodyParts } from "../../../../src/server/http/bodies/body-parts.js";
 import { Entrance } from "../../../../src/server/http/entrance.js";
+import { SendWatch } from "../../../../src/server/http/send-watch.js";
+import { Authority } from "../../../support/certificates.js";
 import { type Harness, startHarness, until } from "./harness.js";
 
 const MIB = 1024 * 1024;
@@ -48,6 +52,30 @@ test("one that reads slowly keeps its connection", async (t) => {
     if (isDue) harness.clock.advance(50_000);
   });
   await until(() => readBytes > 32 * MIB);
+});
+
+test("so does one over TLS, where a long answer is one write", async (t) => {
+  const authority = new Authority();
+  const server = createServer(authority.issue()).listen(0, "127.0.0.1");
+  t.after(() => server.close());
+  await once(server, "listening");
+  const client = connectTls({
+    host: "127.0.0.1",
+    port: (server.address() as AddressInfo).port,
+    ca: authority.cert,
+  });
+  const [socket] = (await once(server, "secureConnection")) as [Socket];
+  const watch = new SendWatch();
+  const verdicts: boolean[] = [];
+  let readBytes = 0;
+  client.on("data", ({ length }: Buffer) => {
+    if (readBytes >= verdicts.length * 16 * MIB)
+      verdicts.push(watch.isStalled(socket, verdicts.length * 50_000));
+    readBytes += length;
+  });
+  socket.end(Buffer.alloc(64 * MIB));
+  await once(client, "close");
+  assert.deepEqual(verdicts, [false, false, false, false]);
 });
 
 test("a body in chunks of one byte is not kept in as many parts", () => {
