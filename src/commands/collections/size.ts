@@ -4,8 +4,8 @@
  * Source: Redis 7.2, `object.c` (`strEncoding`), `config.c` (the limits of listpacks and intsets).
  */
 import { itemsOf } from "../../collections/items.js";
-import { isLeaf, type Span } from "../../collections/node.js";
-import { itemTree, rootsOf, wholeOf } from "../../collections/record.js";
+import type { Span } from "../../collections/node.js";
+import { itemTree, partsOf } from "../../collections/record.js";
 import { estimateBytes } from "../../collections/size.js";
 import type { PageReader } from "../../collections/tree.js";
 import { parseInt64 } from "../../core/int64.js";
@@ -21,6 +21,7 @@ const LISTPACK_ITEMS_MAX = 128;
 const LISTPACK_TEXT_BYTES_MAX = 64;
 const LISTPACK_LIST_BYTES_MAX = 8192;
 const INTSET_ITEMS_MAX = 512;
+const PART_BYTES = 4_096;
 
 /** Of a value that is no collection. */
 export function textEncoding(type: string, { bytes, start, end }: Span): string {
@@ -40,14 +41,17 @@ function encodingOf(type: CollectionType, entry: Entry, pages: PageReader): stri
   const bytes = estimateBytes(type, entry, pages);
   if (type === "list") return bytes <= LISTPACK_LIST_BYTES_MAX ? "listpack" : large;
   // Nothing that large is in a listpack, and it is not read to find out.
-  const isSmall = isLeaf(rootsOf(entry)[0]) || size <= INTSET_ITEMS_MAX;
-  if (!isSmall) return large;
-  const items = [...itemsOf(type, wholeOf(type, entry, pages))];
-  if (type === "set" && size <= INTSET_ITEMS_MAX && items.every(({ name }) => isNumber(name)))
-    return "intset";
-  const fits =
-    size <= LISTPACK_ITEMS_MAX && items.every(({ name, value }) => isShort(name) && isShort(value));
-  return fits ? "listpack" : large;
+  if (size > INTSET_ITEMS_MAX) return large;
+  let isOfNumbers = type === "set";
+  for (const { leaf } of partsOf(type, entry, pages, PART_BYTES)) {
+    for (const { name, value } of itemsOf(type, leaf)) {
+      // A few items may have gigabytes.
+      if (!isShort(name) || !isShort(value)) return large;
+      isOfNumbers &&= isNumber(name);
+    }
+  }
+  if (isOfNumbers) return "intset";
+  return size <= LISTPACK_ITEMS_MAX ? "listpack" : large;
 }
 
 function runSize(view: KeyValueView, args: Args): Reply {

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { Tree } from "../../../src/collections/tree.js";
 import { type Word } from "../../../src/commands/words.js";
 import { keyspaceId } from "../../../src/core/ids.js";
 import { execute } from "../../../src/server/execute.js";
@@ -52,4 +53,17 @@ test("the size of a large collection is about that of its items", async () => {
   await run("HSET", "k", ...pairs(words(20_000, 50)));
   const [sizeBytes] = (await run("KV.SIZE", "k")) as [number, string];
   assert.ok(sizeBytes > 900_000 && sizeBytes < 1_300_000, `${sizeBytes}`);
+});
+
+test("a few large values are not all read for it", async (t) => {
+  const database = new MemoryDatabase({ clock: new HandClock() });
+  await execute(database, CONTEXT, [
+    "HSET",
+    "k",
+    ...words(400).flatMap((name) => [name, "v".repeat(20_000)]),
+  ]);
+  const leaves = t.mock.method(Tree.prototype, "leafAt").mock;
+  const [, encoding] = (await execute(database, CONTEXT, ["KV.SIZE", "k"])) as [number, string];
+  assert.equal(encoding, "hashtable");
+  assert.ok(leaves.callCount() < 30, `${leaves.callCount()} leaves`);
 });
