@@ -52,7 +52,8 @@ export interface ConnectionHost extends BlockedHost {
   readonly slowLog: SlowLog;
   /** Carries out a command of routing `local`. */
   runLocal(connection: Connection, spec: CommandSpec, args: Args): LocalReply | InTurn | Forwarded;
-  isOverloaded(): boolean;
+  /** If so, it is flushed in a moment. */
+  isOverloadedFor(connection: Connection): boolean;
   /** Has `flush` called at the end of the turn. */
   flushLater(connection: Connection): void;
   onCommand(): void;

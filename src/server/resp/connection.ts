@@ -187,11 +187,21 @@ export class Connection implements RequestHandler, Recipient, Client, Leaver {
     this.finish();
   }
 
+  /** Ends a connection that is in the middle of a large command: others need its room. */
+  dropLargeInput(): void {
+    if (!this.#parser.holdsBudget) return;
+    this.#parser.close();
+    if (this.session.closing) return;
+    this.end(
+      new MinikeyError("OVERLOADED", "the rest of a large command has not come, and others need its room"),
+    );
+  }
+
   #refuse(args: Args): void {
     if (isCrossProtocolRequest(args)) {
       logCrossProtocol(this.#host, this.session.remoteAddress);
       this.close();
-    } else this.#reply(this.session.transaction.refuse(unknownCommand(args)));
+    } else this.#reply(this.session.transaction.refuse(this.breaks.spend(() => unknownCommand(args))));
   }
 
   /** Has logged in, or needs not to. */
@@ -339,7 +349,7 @@ export class Connection implements RequestHandler, Recipient, Client, Leaver {
       order?.isPausedUntil(this.#wake) === true ||
       (order?.keptBytes ?? 0) >= KEPT_BYTES_PAUSE ||
       (order?.isCrowded === true && order.hasWaiting) ||
-      this.#host.isOverloaded()
+      this.#host.isOverloadedFor(this)
     );
   }
 

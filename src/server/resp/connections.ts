@@ -35,6 +35,7 @@ import type { Forwarded } from "./forwarded.js";
 import { type LocalReply, type LocalServices, type Settings, withoutConnection } from "./local/services.js";
 import { SharedPolls } from "./local/shared-polls.js";
 import { LocalCommands } from "./local-commands.js";
+import { Overload } from "./overload.js";
 import { ByteBudget } from "./parsing/byte-budget.js";
 import { PutBack } from "./put-back.js";
 import type { InTurn } from "./replies/in-turn.js";
@@ -113,17 +114,10 @@ const READ_BYTES = 64 * 1024;
 /** In front of what is read, for the start of a command that came with the chunk before. */
 const ROOM_BYTES = 4 * 1024;
 
-/** Commands between two counts of the requests under way, while there is much room. */
-const UNCOUNTED_MAX = 64;
-/** What one command may well add to them, when it is about many partitions. */
-const REQUESTS_A_COMMAND = 64;
-
 /** To end and close a socket takes up to 0.1 ms, and thousands of clients may go at once. */
 const ENDED_AT_ONCE_MAX = 32;
 const ENDED_A_STEP = 8;
 
-/** How often a connection that waits for the node to have less to do looks again. */
-const OVERLOAD_RETRY_MS = 5;
 const SAMPLE_PERIOD_MS = 1_000;
 /** How often what was counted in dropped keyspaces is let go. */
 const FORGET_PERIOD_MS = 60_000;
@@ -133,6 +127,8 @@ const FORGET_PERIOD_MS = 60_000;
  */
 const JOIN_WAIT_MS = 5_000;
 const JOIN_POLL_MS = 10;
+/** A client that is silent for so long in the middle of a large command has to go, when others lack room for theirs. */
+const STALLED_INPUT_MS = 5_000;
 /** How long a client may take to read its last replies when the server stops. */
 const LAST_READ_MS = 1_000;
 /** For so long clients may find a moment to leave at when the node is about to stop. */
@@ -168,7 +164,7 @@ export class Connections implements ConnectionHost {
   readonly #readBuffer: Bytes = allocOwnBytes(ROOM_BYTES + READ_BYTES);
   readonly #clientLimit: ClientLimit;
   readonly #remoteClients: RemoteClients | undefined;
-  readonly #pendingRequestsMax: number;
+  readonly #overload: Overload;
   readonly #steps: StepQueue;
   /** Their clients have ended them, and they wait for their turn to be finished. */
   readonly #ended: Connection[] = [];
@@ -176,9 +172,6 @@ export class Connections implements ConnectionHost {
   #lastClientId = 0;
   #flushDue: Connection[] = [];
   #flushSpare: Connection[] = [];
-  /** Commands that are let in before the requests under way are counted again. */
-  #uncounted = 0;
-  #cancelRetry: CancelTimer | undefined = undefined;
   #cancelSampling: CancelTimer | undefined = undefined;
   #cancelForgetting: CancelTimer | undefined = undefined;
   /** Sockets that are not read before the node has found its cluster; undefined when that is no longer waited for. */
@@ -212,7 +205,10 @@ export class Connections implements ConnectionHost {
     const { memoryBytes = Number.POSITIVE_INFINITY } = options.limits;
     this.outputBudget = new OutputBudget(Math.max(this.limits.outputBytesMax, memoryBytes * OUTPUT_PART));
     this.#clientLimit = options.clientLimit ?? new ClientLimit(Number.POSITIVE_INFINITY);
-    this.#pendingRequestsMax = options.limits.pendingRequestsMax ?? PENDING_REQUESTS_MAX;
+    this.#overload = new Overload(
+      { clock: this.clock, database: this.database, connections: this.#connections },
+      options.limits.pendingRequestsMax ?? PENDING_REQUESTS_MAX,
+    );
     this.#transfers = new Transfers(this.database, this.clock);
     this.#putBack = new PutBack(this);
     const services: LocalServices = {
@@ -254,6 +250,7 @@ export class Connections implements ConnectionHost {
     this.#cancelSampling = this.clock.every(SAMPLE_PERIOD_MS, () => {
       this.#stats.sample(SAMPLE_PERIOD_MS);
       if (this.#settings.idleSecondsMax > 0) this.#closeUnused();
+      if (this.limits.inputBudget.takeWasShort()) this.#endStalledInput();
       this.#staleSubscribers.sweep();
     });
     this.#cancelForgetting = this.clock.every(FORGET_PERIOD_MS, () => this.#forgetDropped());
@@ -323,6 +320,13 @@ export class Connections implements ConnectionHost {
     }
   }
 
+  #endStalledInput(): void {
+    const sinceMs = this.clock.monotonicMs() - STALLED_INPUT_MS;
+    for (const connection of this.#connections.values()) {
+      if (connection.session.lastActiveMs <= sinceMs) connection.dropLargeInput();
+    }
+  }
+
   /** Lets clients go, each when nothing of it is under way: `leaving.ts`. No more may be opened. */
   async leave(): Promise<void> {
     const startMs = this.clock.monotonicMs();
@@ -351,7 +355,7 @@ export class Connections implements ConnectionHost {
     cancel();
     await this.#transfers.close();
     await pauseUntil(this.clock, () => this.#putBack.pending === 0, PUT_BACK_POLL_MS, PUT_BACK_MS);
-    this.#cancelRetry?.();
+    this.#overload.stop();
     this.#cancelSampling?.();
     this.#cancelForgetting?.();
   }
@@ -359,7 +363,8 @@ export class Connections implements ConnectionHost {
   /** Those that wait only for their client to read. */
   #closeIdle(): void {
     for (const connection of this.#connections.values()) {
-      if (connection.pendingCount === 0) connection.close();
+      const isUnread = connection.isInLongReply && connection.socket.writableLength > 0;
+      if (connection.pendingCount === 0 || isUnread) connection.close();
     }
     if (this.#connections.size > 0) this.clock.after(LAST_READ_MS, () => this.#closeIdle());
   }
@@ -474,20 +479,8 @@ export class Connections implements ConnectionHost {
     this.#stats.keyspaceMisses += keys - found;
   }
 
-  isOverloaded(): boolean {
-    // To count takes a look at each partition.
-    this.#uncounted -= 1;
-    if (this.#uncounted > 0) return false;
-    const room = this.#pendingRequestsMax - this.database.pendingRequests;
-    this.#uncounted = Math.min(room / REQUESTS_A_COMMAND, UNCOUNTED_MAX);
-    if (room > 0) return false;
-    this.#cancelRetry ??= this.clock.after(OVERLOAD_RETRY_MS, () => this.#retryAll());
-    return true;
-  }
-
-  #retryAll(): void {
-    this.#cancelRetry = undefined;
-    for (const connection of this.#connections.values()) connection.flush();
+  isOverloadedFor(connection: Connection): boolean {
+    return this.#overload.holdsBack(connection.pendingCount);
   }
 
   flushLater(connection: Connection): void {

@@ -54,6 +54,8 @@ const PAUSED_CARRY_KEPT_MAX = 1024 * 1024;
 const CARRY_MIN = 256;
 /** Commands up to here are not counted: the bound on connections bounds them. */
 const SHORT_COMMAND_BYTES = 64 * 1024;
+/** What the positions of an argument take, in a list that grows. */
+const ARGUMENT_BYTES = 24;
 const ARGUMENTS_KEPT_MAX = 1024;
 
 const STAR = 0x2a;
@@ -119,6 +121,11 @@ export class RequestParser {
   /** Bytes kept for later. */
   get bufferedBytes(): number {
     return this.#carryEnd - this.#carryStart;
+  }
+
+  /** It is in the middle of a command that counts against `inputBudget`. */
+  get holdsBudget(): boolean {
+    return this.#budgetTaken > 0;
   }
 
   /** Takes in `bytes[start, end)`. What lies before, from `roomStart` on, may be overwritten. */
@@ -278,6 +285,7 @@ export class RequestParser {
         at = this.#lineEnd;
         this.#checkSize(length, at - commandStart);
         if (this.#refusal !== undefined) {
+          this.#giveBudget();
           this.#skip = length + 2;
           continue;
         }
@@ -320,7 +328,10 @@ export class RequestParser {
         "VALUE_TOO_LARGE",
         `command of more than ${neededBytes} bytes is larger than the limit of ${this.#commandBytesMax} bytes`,
       );
-    } else if (neededBytes > SHORT_COMMAND_BYTES && !this.#takeBudget(neededBytes)) {
+    } else if (
+      neededBytes > SHORT_COMMAND_BYTES &&
+      !this.#takeBudget(neededBytes + ARGUMENT_BYTES * this.#args.count)
+    ) {
       this.#refusal = new MinikeyError(
         "OVERLOADED",
         "other clients are sending too much at this moment for a large command",
@@ -391,6 +402,7 @@ export class RequestParser {
     }
     if (lineFeed === end) return INCOMPLETE;
     const lineEnd = lineFeed > start && bytes[lineFeed - 1] === CR ? lineFeed - 1 : lineFeed;
+    if (lineEnd === start) return lineFeed + 1;
     const args = splitInline(bytes, start, lineEnd);
     if (args === undefined) this.#fail("unbalanced quotes in request");
     else if (args.count > 0) this.#handler.onCommand(args);

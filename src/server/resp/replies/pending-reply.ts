@@ -15,6 +15,7 @@ import type { Forwarded, Outbox } from "../forwarded.js";
 import { InTurn } from "./in-turn.js";
 import { LongReply } from "./long-reply.js";
 import type { ReplyCopies } from "./reply-copies.js";
+import { isLongLine } from "./reply-size.js";
 import type { Protocol, RespWriter } from "./resp-writer.js";
 
 export interface ReplyQueue {
@@ -143,7 +144,6 @@ export class PendingReply implements ReplySink {
 /** And so kept as it is: it refers to no bytes of others. */
 function isSmall(reply: Reply): boolean {
   if (typeof reply === "string") return false;
-  return (
-    typeof reply !== "object" || reply === null || reply instanceof Status || reply instanceof MinikeyError
-  );
+  if (typeof reply !== "object" || reply === null) return true;
+  return (reply instanceof Status || reply instanceof MinikeyError) && !isLongLine(reply);
 }

@@ -151,8 +151,9 @@ export class ReplyStream implements ReplyQueue {
 
   /** A reply that needs no place, as none is pending. */
   write(reply: Reply, protocol: Protocol | 0): void {
-    if (protocol === 0 || !this.#hasRoomFor(reply)) return;
-    this.#writer().write(reply, protocol);
+    if (protocol === 0) this.#recipient.flushLater();
+    else if (this.#hasRoomFor(reply)) this.#writer().write(reply, protocol);
+    // Also one that is not sent: it has taken its time.
     this.#gathered.add(1);
   }
 
