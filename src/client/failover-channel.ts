@@ -258,9 +258,9 @@ export class FailoverChannel implements Channel {
       if (!this.#tryResetUnconnected()) this.#connectIfNeeded();
       return;
     }
-    while (!this.#isRetiring && this.#changing === undefined && connection.hasRoom) {
+    while (!this.#isRetiring && this.#changing === undefined) {
       const next = this.#queue.peek();
-      if (next === undefined || !this.#mayLeave(next, connection)) break;
+      if (next === undefined || !connection.hasRoomFor(next) || !this.#mayLeave(next, connection)) break;
       this.#queue.shift();
       if (!next.isAnswered) this.#send(next, connection);
     }

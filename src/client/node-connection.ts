@@ -140,9 +140,10 @@ export class NodeConnection {
     return this.#inFlight.length;
   }
 
-  get hasRoom(): boolean {
+  hasRoomFor({ place }: Outgoing): boolean {
     const { length } = this.#inFlight;
-    const isLess = length < this.#inFlightMax && length * this.#replyBytes <= EXPECTED_BYTES_MAX;
+    const inFlightMax = place === FIRST_PLACE ? IN_FLIGHT_MAX : this.#inFlightMax;
+    const isLess = length < inFlightMax && length * this.#replyBytes <= EXPECTED_BYTES_MAX;
     return this.#state === "ready" && this.#isWritable && isLess && !this.#isAskingKind;
   }
 

@@ -361,6 +361,8 @@ export class Connection implements RequestHandler, Recipient, Client, Leaver {
   #resume(): void {
     this.#paused = false;
     this.#parser.resume();
+    // So far it was the node that did not read the rest.
+    if (this.#parser.holdsBudget) this.session.lastBusyMs = this.#host.clock.monotonicMs();
     this.#blockedInput.shrinkTo(this.inputBytes);
     if (this.#replies.isClosed) return;
     if (this.session.context.hasClientLeft === true) this.#onInputEnd();

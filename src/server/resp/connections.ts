@@ -46,6 +46,7 @@ import { WriterPool } from "./replies/writer-pool.js";
 import { Session } from "./session.js";
 import type { OnInput } from "./socket.js";
 import { StaleShardSubscribers } from "./stale-shard-subscribers.js";
+import { closeStalledReaders } from "./stalled-readers.js";
 
 export interface RespLimits {
   readonly valueBytesMax: number;
@@ -323,7 +324,8 @@ export class Connections implements ConnectionHost {
   #endStalledInput(): void {
     const sinceMs = this.clock.monotonicMs() - STALLED_INPUT_MS;
     for (const connection of this.#connections.values()) {
-      if (connection.session.lastActiveMs <= sinceMs) connection.dropLargeInput();
+      const { lastActiveMs, lastBusyMs } = connection.session;
+      if (Math.max(lastActiveMs, lastBusyMs) <= sinceMs) connection.dropLargeInput();
     }
   }
 
@@ -351,8 +353,10 @@ export class Connections implements ConnectionHost {
     for (const connection of this.#connections.values()) connection.finish();
     if (this.#connections.size === 0) this.#onAllClosed?.();
     const cancel = this.clock.after(LAST_READ_MS, () => this.#closeIdle());
+    const cancelWatch = closeStalledReaders(this.#connections, this.clock);
     await allClosed;
     cancel();
+    cancelWatch();
     await this.#transfers.close();
     await pauseUntil(this.clock, () => this.#putBack.pending === 0, PUT_BACK_POLL_MS, PUT_BACK_MS);
     this.#overload.stop();
@@ -363,8 +367,7 @@ export class Connections implements ConnectionHost {
   /** Those that wait only for their client to read. */
   #closeIdle(): void {
     for (const connection of this.#connections.values()) {
-      const isUnread = connection.isInLongReply && connection.socket.writableLength > 0;
-      if (connection.pendingCount === 0 || isUnread) connection.close();
+      if (connection.pendingCount === 0) connection.close();
     }
     if (this.#connections.size > 0) this.clock.after(LAST_READ_MS, () => this.#closeIdle());
   }

@@ -116,6 +116,17 @@ test("a subscription is renewed before the calls that wait, however many they ar
   assert.equal(node.received[node.received.lastIndexOf("GET k0") - 1], "SUBSCRIBE a");
 });
 
+test("subscriptions are renewed together, also on a connection that begins with one command at a time", async (t) => {
+  const { node, client } = await start(t, (command, { connections }) => {
+    if (command.startsWith("SUBSCRIBE")) return CONFIRMATION;
+    return connections === 1 ? HANG_UP : "_\r\n";
+  });
+  await Promise.all(keysUpTo(20).map((channel) => client.subscribe(channel, () => undefined)));
+  await client.getBuffer("k");
+  const sizes = node.chunks.filter(([first]) => first.startsWith("SUBSCRIBE")).map(({ length }) => length);
+  assert.equal(sizes.at(-1), 20);
+});
+
 test("a subscription that is confirmed after its time is ended", async (t) => {
   const gate = new EventEmitter();
   const late = once(gate, "open").then(() => CONFIRMATION);

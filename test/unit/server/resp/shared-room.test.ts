@@ -4,6 +4,7 @@ import { connect, type Socket } from "node:net";
 import { type TestContext, test } from "node:test";
 import type { RespLimits } from "../../../../src/server/resp/connections.js";
 import { startRespServer } from "../../../../src/server/resp/server.js";
+import { closeStalledReaders } from "../../../../src/server/resp/stalled-readers.js";
 import { HandClock } from "../../../support/hand-clock.js";
 import { LogRecorder } from "../../../support/log-recorder.js";
 import { MemoryDatabase } from "../../../support/memory-database.js";
@@ -53,6 +54,11 @@ async function start(t: TestContext, given: Partial<RespLimits> = {}) {
 const pipelineOf = (count: number, words: readonly string[]): Buffer =>
   Buffer.concat(Array.from({ length: count }, () => encodeRequest(words)));
 
+async function fillList(call: (...words: string[]) => Promise<string>, megabytes: number): Promise<void> {
+  const items = Array.from({ length: 1_000 }, () => "x".repeat(1_000));
+  for (let i = 0; i < megabytes; i += 1) await call("RPUSH", "list", ...items);
+}
+
 test("long pipelines leave room for a connection with few commands", async (t) => {
   const { gate, send } = await start(t, { pendingRequestsMax: 160 });
   gate.isClosed = true;
@@ -90,8 +96,7 @@ test("errors that repeat a large argument count as what a client has not taken",
 
 test("a client that stops reading in a long reply does not keep the server from stopping", async (t) => {
   const { clock, send, call, stop } = await start(t);
-  const items = Array.from({ length: 1_000 }, () => "x".repeat(1_000));
-  for (let i = 0; i < 30; i += 1) await call("RPUSH", "list", ...items);
+  await fillList(call, 30);
   const socket = send(encodeRequest(["LRANGE", "list", "0", "-1"]));
   const passing = setInterval(() => clock.advance(100), 1);
   t.after(() => clearInterval(passing));
@@ -100,6 +105,28 @@ test("a client that stops reading in a long reply does not keep the server from 
   const stopping = stop().finally(() => (isStopped = true));
   await waitFor("it has stopped", () => isStopped, { timeoutMs: 20_000 });
   await stopping;
+});
+
+test("one that reads on is not closed, however long it takes", () => {
+  const clock = new HandClock();
+  const reader = {
+    isInLongReply: true,
+    socket: { writableLength: 1 },
+    outputBytes: 100,
+    isClosed: false,
+    close() {
+      this.isClosed = true;
+    },
+  };
+  const cancel = closeStalledReaders(new Map([[1, reader]]), clock);
+  while (reader.outputBytes > 1) {
+    reader.outputBytes -= 1;
+    clock.advance(3_000);
+  }
+  assert.equal(reader.isClosed, false);
+  clock.advance(3_000);
+  assert.equal(reader.isClosed, true);
+  cancel();
 });
 
 test("unknown commands have a share of a turn like others", async (t) => {

@@ -43,5 +43,6 @@ test("base64 is taken, or refused, as a whole", () => {
 
 test("a megabyte takes several steps", () => {
   assert.equal([...unescaping(utf8ToBytes("a\\n".repeat(349_525)))].length, 7);
+  assert.equal([...unescaping(utf8ToBytes("\\\\".repeat(524_288)))].length, 7);
   assert.equal([...unpacking(utf8ToBytes("QUJD".repeat(262_144)))].length, 7);
 });
