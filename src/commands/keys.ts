@@ -5,7 +5,7 @@ import { refusedWith } from "./eventual.js";
 import { type ExpiryOption, resolveAnyExpiry } from "./expiry-options.js";
 import { type Reply, Status } from "./reply.js";
 import { ALL_KEYS, command, isWord, ONE_KEY } from "./spec.js";
-import type { Args, CommandSpec, Entry, KeyValueView } from "./types.js";
+import { type Args, type CommandSpec, type Entry, headFrom, type KeyValueView } from "./types.js";
 
 const READ = ["@keyspace", "@read", "@fast"] as const;
 const WRITE = ["@keyspace", "@write", "@fast"] as const;
@@ -32,7 +32,7 @@ function runExists(view: KeyValueView, args: Args): Reply {
 }
 
 function runType(view: KeyValueView, args: Args): Reply {
-  const entry = view.get(args.key(1));
+  const entry = headFrom(view, args.key(1));
   return (entry && TYPE_STATUS.get(entry.type)) ?? NO_TYPE;
 }
 
@@ -94,7 +94,7 @@ function expire(name: string, unitMs: 1 | 1000, absolute: boolean): Pick<Command
 /** TTL and its kin: −2 for no key, −1 for no expiry, else rounded to the unit. */
 function timeToLive(unitMs: 1 | 1000, absolute: boolean): CommandSpec["run"] {
   return (view, args) => {
-    const entry = view.get(args.key(1));
+    const entry = headFrom(view, args.key(1));
     if (entry === undefined) return -2;
     if (entry.expiresAtMs === 0) return -1;
     const timeMs = Math.max(absolute ? entry.expiresAtMs : entry.expiresAtMs - view.nowMs, 0);

@@ -43,6 +43,8 @@ export interface Entry {
   readonly version: number;
 }
 
+export type EntryHead = Pick<Entry, "type" | "expiresAtMs">;
+
 /**
  * One partition of one keyspace at one moment. Expired keys are absent. Reads see the writes of the same
  * command. A command with several keys in one partition sees and changes all of them at once.
@@ -55,6 +57,8 @@ export interface KeyValueView {
   get(key: Key): Entry | undefined;
   /** As `get`, where that copies: the bytes are valid only until the next write or checkpoint. */
   borrow?(key: Key): Entry | undefined;
+  /** As `get`, where that reads a large value from the disk. */
+  head?(key: Key): EntryHead | undefined;
   has(key: Key): boolean;
   /** Stores `bytes[start, end)`, which the view keeps; returns the new version. A collection comes as a whole. */
   set(key: Key, type: ValueType, bytes: Bytes, start: number, end: number, expiresAtMs: number): number;
@@ -193,6 +197,9 @@ export interface KeyRange {
   /** What may be passed over and read: once it is spent, the keys end early. */
   readonly budget?: ScanBudget;
 }
+
+export const headFrom = (view: KeyValueView, key: Key): EntryHead | undefined =>
+  view.head === undefined ? view.get(key) : view.head(key);
 
 /** For a read whose reply is the value as it lies there, or parts of it. */
 export const borrowFrom = (view: Pick<KeyValueView, "get" | "borrow">, key: Key): Entry | undefined =>

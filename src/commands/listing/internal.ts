@@ -26,6 +26,7 @@ import { scanHash } from "./scan-cursor.js";
 function runScanPart(view: KeyValueView, args: Args): Reply {
   const count = numberArg(args, 2);
   const glob = new Glob(args.key(3));
+  const { stepsPerByte } = glob;
   const type = args.lengthBytes(4) === 0 ? undefined : args.text(4).toLowerCase();
   const keys: Reply[] = [];
   let examined = 0;
@@ -37,6 +38,7 @@ function runScanPart(view: KeyValueView, args: Args): Reply {
   };
   for (const key of view.keys({ prefix: glob.prefix, after: optionalKeyArg(args, 1), budget })) {
     examined += 1;
+    budget.noteSearch(key.length * stepsPerByte);
     if (glob.matches(key) && (type === undefined || typeOf(key) === type)) keys.push(keyReply(key));
     if (examined >= count) return [keys, keyReply(key), examined];
   }

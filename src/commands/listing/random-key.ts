@@ -6,6 +6,7 @@
  * Where so many deletions lie between the keys that one turn cannot pass over them all, those before them are chosen.
  */
 import type { Key } from "../../core/bytes.js";
+import { sharedPrefix } from "../../core/shared-prefix.js";
 import type { KeyRange, KeyValueView } from "../types.js";
 import type { ScanBudget } from "./scan-budget.js";
 
@@ -24,8 +25,15 @@ export function randomKey(view: KeyValueView, seed: number, budget: ScanBudget):
     if (key.length === prefix.length) return key;
     prefix = key.slice(0, prefix.length + 1);
     if (firstKey(view, { prefix, after: key, budget }) === undefined) return key;
+    if (branches.length === 1) prefix = sharedFrom(view, prefix, key, budget);
   }
 }
+
+const sharedFrom = (view: KeyValueView, prefix: Key, first: Key, budget: ScanBudget): Key =>
+  sharedPrefix(prefix, first, (start) => firstKeyFrom(view, prefix, start, budget));
+
+const firstKeyFrom = (view: KeyValueView, prefix: Key, start: Key, budget: ScanBudget): Key | undefined =>
+  view.has(start) ? start : firstKey(view, { prefix, after: start, budget });
 
 /** The prefix itself when it is a key, and the first key of each longer prefix by one character. */
 function firstKeysOfBranches(view: KeyValueView, prefix: Key, budget: ScanBudget): Key[] {
@@ -39,8 +47,7 @@ function firstKeysOfBranches(view: KeyValueView, prefix: Key, budget: ScanBudget
     }
     const code = key.charCodeAt(prefix.length);
     if (code === CODE_MAX) break;
-    const next = prefix + String.fromCharCode(code + 1);
-    key = view.has(next) ? next : firstKey(view, { prefix, after: next, budget });
+    key = firstKeyFrom(view, prefix, prefix + String.fromCharCode(code + 1), budget);
   }
   return branches;
 }

@@ -8,6 +8,8 @@ import type { Key } from "../../core/bytes.js";
 /** Each takes about a millisecond. */
 export const TOMBSTONES_MAX = 1_000;
 const READ_BYTES_MAX = 2 * 1024 * 1024;
+/** A step of a pattern's search takes as long as so many bytes to read. */
+const STEP_BYTES = 8;
 
 export class ScanBudget {
   #tombstones = 0;
@@ -22,6 +24,10 @@ export class ScanBudget {
   /** Of the record at which the walk is. */
   noteRead(sizeBytes: number): void {
     this.#readBytes += sizeBytes;
+  }
+
+  noteSearch(steps: number): void {
+    this.#readBytes += STEP_BYTES * steps;
   }
 
   /** For `RangeOptions`. */

@@ -19,6 +19,8 @@ export interface ScanRequest {
 }
 
 const COUNT_DEFAULT = 10;
+/** More than the name of any type has. It goes to each part. */
+const TYPE_BYTES_MAX = 32;
 
 /** `SCAN cursor [MATCH pattern] [COUNT count] [TYPE type]` */
 export function parseScan(args: Args): ScanRequest {
@@ -32,7 +34,7 @@ export function parseScan(args: Args): ScanRequest {
       count = numberArg(args, i + 1);
       if (count < 1) throw syntaxError();
     } else if (isWord(args, i, "MATCH")) pattern = patternArg(args, i + 1);
-    else if (isWord(args, i, "TYPE")) type = args.key(i + 1);
+    else if (isWord(args, i, "TYPE")) type = args.key(i + 1).slice(0, TYPE_BYTES_MAX);
     else throw syntaxError();
   }
   return { cursor, pattern, count, type };

@@ -5,8 +5,9 @@
  * each walk, as they cost little.
  */
 import type { Key } from "../../core/bytes.js";
+import { sharedPrefix } from "../../core/shared-prefix.js";
 import type { Random } from "../../ports/random.js";
-import type { GroupStore, RangeOptions, StoredValue } from "../../ports/storage-engine.js";
+import type { GroupStore, StoredValue } from "../../ports/storage-engine.js";
 
 export interface SampledKey {
   readonly key: Key;
@@ -59,14 +60,16 @@ class Sample {
 
   /** Takes keys of a branch that stands for `standsFor` like it. */
   visit(prefix: Key, walks: number, standsFor: number): void {
-    const neighbours = this.#read({ prefix }, NEIGHBOURS, this.#measure);
+    const neighbours = this.#readNeighbours(prefix);
     const add = ([key, sizeBytes]: Measured) => this.keys.push({ key, sizeBytes, standsFor });
     if (neighbours.length < NEIGHBOURS || this.#leftBytes <= 0) {
       neighbours.forEach(add);
       return;
     }
-    if (neighbours[0][0] === prefix) add(neighbours[0]);
-    const branches = this.#branchesOf(prefix);
+    const [[first]] = neighbours;
+    const shared = sharedPrefix(prefix, first, (start) => this.#firstKey(prefix, start));
+    if (first === shared) add(neighbours[0]);
+    const branches = this.#branchesOf(shared);
     const taken = this.#choose(branches, walks);
     const walksEach = Math.max(1, Math.floor(walks / taken.length));
     for (const branch of taken) this.visit(branch, walksEach, (standsFor * branches.length) / taken.length);
@@ -77,9 +80,8 @@ class Sample {
     const branches: Key[] = [];
     let start = `${prefix}\0`;
     for (;;) {
-      const [found] = this.#read({ prefix, start }, 1, ownBytes);
-      if (found === undefined) return branches;
-      const [key] = found;
+      const key = this.#firstKey(prefix, start);
+      if (key === undefined) return branches;
       branches.push(key.slice(0, prefix.length + 1));
       const code = key.charCodeAt(prefix.length);
       if (code === CODE_MAX) return branches;
@@ -87,15 +89,20 @@ class Sample {
     }
   }
 
-  #read(range: RangeOptions, countMax: number, measure: Measure): Measured[] {
+  #firstKey(prefix: Key, start: Key): Key | undefined {
+    for (const [key] of this.#table.range("data", { prefix, start, keysOnly: true })) return key;
+    return undefined;
+  }
+
+  #readNeighbours(prefix: Key): Measured[] {
     const onRead = (sizeBytes: number): void => {
       this.#leftBytes -= sizeBytes;
     };
     const read: Measured[] = [];
-    for (const [key, stored] of this.#table.range("data", range)) {
-      read.push([key, key.length + measure(stored, onRead)]);
+    for (const [key, stored] of this.#table.range("data", { prefix })) {
+      read.push([key, key.length + this.#measure(stored, onRead)]);
       onRead(stored.end - stored.start);
-      if (read.length === countMax) break;
+      if (read.length === NEIGHBOURS) break;
     }
     return read;
   }

@@ -9,7 +9,14 @@ import type { OpenCollection } from "../../collections/in-place.js";
 import { isEmpty, type NodeBytes } from "../../collections/node.js";
 import { type PagePatch, writePatch } from "../../collections/page-patch.js";
 import { buildRecord, dropPages, itemsOfWhole, itemTree } from "../../collections/record.js";
-import type { Collections, Entry, EventRecorder, KeyRange, KeyValueView } from "../../commands/types.js";
+import type {
+  Collections,
+  Entry,
+  EntryHead,
+  EventRecorder,
+  KeyRange,
+  KeyValueView,
+} from "../../commands/types.js";
 import { type Bytes, copyBytes, type Key } from "../../core/bytes.js";
 import { type CollectionType, isCollection, type ValueType } from "../../core/value-types.js";
 import type { GroupStore } from "../../ports/storage-engine.js";
@@ -125,6 +132,11 @@ export class StoreView implements KeyValueView {
 
   borrow(key: Key): Entry | undefined {
     const stored = this.#store.peek("data", key);
+    return stored === undefined || this.#countIfDue(readExpiry(stored)) ? undefined : readRecord(stored);
+  }
+
+  head(key: Key): EntryHead | undefined {
+    const stored = this.#store.head("data", key);
     return stored === undefined || this.#countIfDue(readExpiry(stored)) ? undefined : readRecord(stored);
   }
 

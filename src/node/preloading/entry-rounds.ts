@@ -42,7 +42,9 @@ export function* roundsOfEntry({ kind, data, index }: Entry, replica: Replica, p
 }
 
 /** With no option but a time, `SET` is one of them (docs/adr/0005). */
-const NEEDING_NO_VALUE = new Set("DEL UNLINK EXISTS TOUCH SETNX SETEX PSETEX MSET PURGE".split(" "));
+const NEEDING_NO_VALUE = new Set(
+  "DEL UNLINK EXISTS TOUCH TYPE TTL PTTL EXPIRETIME PEXPIRETIME SETNX SETEX PSETEX MSET PURGE".split(" "),
+);
 
 /** As a strong keyspace looks them up. */
 export function keysOfCommand(spec: CommandSpec | NodeCommandSpec, args: Args): WantedKey[] {

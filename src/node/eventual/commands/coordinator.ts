@@ -131,6 +131,7 @@ export class EventualCoordinator {
     if (partition === -1) {
       if ((kind === "read" || kind === "write") && goesKeyByKey(spec))
         startInPlaces(command, (part) => this.start(part));
+      else if (told.isAbandoned === true) answer(sink, context, kind, null);
       else this.#startWide(command, sink);
       return;
     }

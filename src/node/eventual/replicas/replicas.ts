@@ -145,9 +145,9 @@ export class EventualReplicas implements ReplicaHost {
     this.#expiryReads.set(replica, reads);
     const countMax = reads.admit(EXPIRED_AT_ONCE, (count) => state.expiredKeys(nowMs, count));
     if (countMax === 0) return false;
-    const count = state.expire(nowMs, countMax);
+    const { count, mayBeMore } = state.expire(nowMs, countMax);
     this.expiredKeys += count;
-    return count === countMax;
+    return mayBeMore;
   }
 
   onCheckpointed(): void {

@@ -72,6 +72,8 @@ export const FLOOR_BYTES = 8;
 const LEAF_PREFIX = "m";
 const TOMBSTONE_PREFIX = "t";
 const MARK_BYTES = 6;
+/** Of values that have expired, read in one step. */
+const EXPIRED_BYTES_MAX = 2 * 1024 * 1024;
 
 const NO_VALUE: StoredValue = { bytes: EMPTY_BYTES, start: 0, end: 0 };
 
@@ -348,15 +350,19 @@ export class EventualState {
     return dueKeys(this.#store, Math.max(nowMs - DROPPED_AFTER_MS, 0), countMax);
   }
 
-  /** Values whose time has come long enough before `nowMs` go, at most so many; what is left counts as tombstones. Returns how many. */
-  expire(nowMs: number, countMax: number): number {
-    const due = this.expiredKeys(nowMs, countMax);
-    for (const key of due) {
+  /** Values whose time has come long enough before `nowMs` go, at most so many, or megabytes; what is left counts as tombstones. */
+  expire(nowMs: number, countMax: number): { readonly count: number; readonly mayBeMore: boolean } {
+    let count = 0;
+    let readBytes = 0;
+    for (const key of this.expiredKeys(nowMs, countMax)) {
+      if (readBytes >= EXPIRED_BYTES_MAX) return { count, mayBeMore: true };
       const here = this.#store.get("data", key);
       assert(here !== undefined, "the expiry table leads to a record");
+      readBytes += here.end - here.start;
       this.#write(key, here, expired(readEventual(here)));
+      count += 1;
     }
-    return due.length;
+    return { count, mayBeMore: count === countMax };
   }
 
   /** A mark in the list of tombstones: those from before it are of now. */

@@ -164,7 +164,8 @@ export class CommandStarter implements ReadStarter {
       answer(sink, context, kind, reply);
     };
     const run = (isSeen: boolean) => {
-      if (isSeen)
+      if (sink.isAbandoned === true) onReply(null);
+      else if (isSeen)
         this.#coordinator.run(
           spec,
           kept,

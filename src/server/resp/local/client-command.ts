@@ -45,13 +45,7 @@ const noVersions: LocalHandler = (_services, { session }, args) => {
 
 /** `CLIENT SETINFO LIB-NAME name` came with Redis 7.2; client libraries send it to all. */
 const setInfo: LocalHandler = (_services, client, args) => {
-  const value = args.text(3);
-  if (!/^[!-~]*$/.test(value)) {
-    throw new MinikeyError(
-      "BAD_REQUEST",
-      `${args.text(2)} cannot contain spaces, newlines or special characters.`,
-    );
-  }
+  const value = checkedName(args.text(3), args.text(2));
   if (isWord(args, 2, "LIB-NAME")) client.session.libraryName = value;
   else if (isWord(args, 2, "LIB-VER")) client.session.libraryVersion = value;
   else throw new MinikeyError("BAD_REQUEST", `Unrecognized option '${args.text(2)}'`);

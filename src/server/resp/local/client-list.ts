@@ -67,9 +67,8 @@ function chosen(services: LocalServices, args: Args): Client[] {
   if (isWord(args, 2, "TYPE") && args.count === 4)
     return [...clients.values()].filter(isOfType(args.text(3)));
   if (!isWord(args, 2, "ID") || args.count === 3) throw syntaxError();
-  return Array.from({ length: args.count - 3 }, (_, i) => clients.get(idArg(args, 3 + i))).filter(
-    (client) => client !== undefined,
-  );
+  const ids = new Set(Array.from({ length: args.count - 3 }, (_, i) => idArg(args, 3 + i)));
+  return [...ids].flatMap((id) => clients.get(id) ?? []);
 }
 
 function idArg(args: Args, i: number): number {

@@ -135,13 +135,16 @@ function helloReply(services: LocalServices, session: Session): Reply {
   ]);
 }
 
+/** Of what a client says of itself: `CLIENT LIST` has that of all clients in one text. */
+const NAME_BYTES_MAX = 1_024;
+
 /** Throws unless `name` can be shown in `CLIENT LIST`; an empty one takes the name away. */
-export function checkedName(name: string): string {
+export function checkedName(name: string, what = "Client names"): string {
+  if (name.length > NAME_BYTES_MAX) {
+    throw new MinikeyError("BAD_REQUEST", `${what} cannot be longer than ${NAME_BYTES_MAX} bytes.`);
+  }
   if (!/^[!-~]*$/.test(name)) {
-    throw new MinikeyError(
-      "BAD_REQUEST",
-      "Client names cannot contain spaces, newlines or special characters.",
-    );
+    throw new MinikeyError("BAD_REQUEST", `${what} cannot contain spaces, newlines or special characters.`);
   }
   return name;
 }

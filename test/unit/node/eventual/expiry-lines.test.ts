@@ -16,3 +16,11 @@ test("a rate limiter's counter keeps its line of expiry, and its tombstone is br
   );
   assert.equal(node.store.count("expiry"), 0);
 });
+
+test("large values that expire together go a few megabytes a step", async () => {
+  const node = await new LoneEventual(new World(1), replicaId(1)).start();
+  for (let i = 0; i < 10; i += 1)
+    await node.run("SET", `k${i}`, "v".repeat(900_000), "PXAT", `${node.nowMs + 60_000}`);
+  const laterMs = node.nowMs + 100_000;
+  assert.deepEqual(node.replica.state.expire(laterMs, 128), { count: 3, mayBeMore: true });
+});

@@ -14,7 +14,7 @@ async function startWithDueKeys(t: TestContext, kind: string) {
   const expire = t.mock.method(EventualState.prototype, "expire").mock;
   const callCount = () =>
     dueKeys.calls.reduce((sum, { result = [] }) => sum + result.length, 0) +
-    expire.calls.reduce((sum, { result = 0 }) => sum + result, 0);
+    expire.calls.reduce((sum, { result }) => sum + (result?.count ?? 0), 0);
   // A key takes 20 µs.
   const { clock } = sim.process!;
   const monotonicMs = clock.monotonicMs.bind(clock);

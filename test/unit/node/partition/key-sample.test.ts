@@ -103,3 +103,9 @@ test("the pages that a sample reads of collections count as read, and none is re
   });
   assert.equal(costly.length, 16, "the walk ends with the first neighbours");
 });
+
+test("keys with a long prefix in common take no more reads for it", () => {
+  const table = tableOf(new Map(Array.from({ length: 100 }, (_, i) => [`${"p".repeat(980)}${i}`, 10])));
+  assert.ok(sampleKeys(table, new Seeded(1)).length > 0);
+  assert.ok(table.reads < 200, `${table.reads} reads`);
+});
