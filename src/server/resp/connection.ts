@@ -55,6 +55,8 @@ export class Connection implements RequestHandler, Recipient, Client, Leaver {
   #arrivedUs = 0;
 
   #paused = false;
+  /** When it went on last in the middle of a large command. */
+  #resumedMs = 0;
   /** A local command that takes time holds up the ones behind it. */
   #held = false;
   #cancelLinger: CancelTimer | undefined = undefined;
@@ -187,9 +189,9 @@ export class Connection implements RequestHandler, Recipient, Client, Leaver {
     this.finish();
   }
 
-  /** Ends a connection that is in the middle of a large command: others need its room. */
-  dropLargeInput(): void {
-    if (!this.#parser.holdsBudget) return;
+  /** Ends a connection that has been silent in the middle of a large command: others need its room. */
+  dropInputStalledSince(sinceMs: number): void {
+    if (!this.#parser.holdsBudget || Math.max(this.session.lastActiveMs, this.#resumedMs) > sinceMs) return;
     this.#parser.close();
     if (this.session.closing) return;
     this.end(
@@ -362,7 +364,7 @@ export class Connection implements RequestHandler, Recipient, Client, Leaver {
     this.#paused = false;
     this.#parser.resume();
     // So far it was the node that did not read the rest.
-    if (this.#parser.holdsBudget) this.session.lastBusyMs = this.#host.clock.monotonicMs();
+    if (this.#parser.holdsBudget) this.#resumedMs = this.#host.clock.monotonicMs();
     this.#blockedInput.shrinkTo(this.inputBytes);
     if (this.#replies.isClosed) return;
     if (this.session.context.hasClientLeft === true) this.#onInputEnd();

@@ -46,7 +46,6 @@ import { WriterPool } from "./replies/writer-pool.js";
 import { Session } from "./session.js";
 import type { OnInput } from "./socket.js";
 import { StaleShardSubscribers } from "./stale-shard-subscribers.js";
-import { closeStalledReaders } from "./stalled-readers.js";
 
 export interface RespLimits {
   readonly valueBytesMax: number;
@@ -132,6 +131,8 @@ const JOIN_POLL_MS = 10;
 const STALLED_INPUT_MS = 5_000;
 /** How long a client may take to read its last replies when the server stops. */
 const LAST_READ_MS = 1_000;
+/** The same for a reply that is sent in parts, which ends only as its client reads. */
+const LAST_LONG_READ_MS = 5_000;
 /** For so long clients may find a moment to leave at when the node is about to stop. */
 const LEAVE_MS = 2_000;
 /** Whoever has asked nothing for so long will hardly do so at this very moment. */
@@ -323,10 +324,7 @@ export class Connections implements ConnectionHost {
 
   #endStalledInput(): void {
     const sinceMs = this.clock.monotonicMs() - STALLED_INPUT_MS;
-    for (const connection of this.#connections.values()) {
-      const { lastActiveMs, lastBusyMs } = connection.session;
-      if (Math.max(lastActiveMs, lastBusyMs) <= sinceMs) connection.dropLargeInput();
-    }
+    for (const connection of this.#connections.values()) connection.dropInputStalledSince(sinceMs);
   }
 
   /** Lets clients go, each when nothing of it is under way: `leaving.ts`. No more may be opened. */
@@ -352,11 +350,10 @@ export class Connections implements ConnectionHost {
     if (this.#ownsAccess) this.access.stop();
     for (const connection of this.#connections.values()) connection.finish();
     if (this.#connections.size === 0) this.#onAllClosed?.();
-    const cancel = this.clock.after(LAST_READ_MS, () => this.#closeIdle());
-    const cancelWatch = closeStalledReaders(this.#connections, this.clock);
+    const lateMs = this.clock.monotonicMs() + LAST_LONG_READ_MS;
+    const cancel = this.clock.every(LAST_READ_MS, () => this.#closeIdle(this.clock.monotonicMs() >= lateMs));
     await allClosed;
     cancel();
-    cancelWatch();
     await this.#transfers.close();
     await pauseUntil(this.clock, () => this.#putBack.pending === 0, PUT_BACK_POLL_MS, PUT_BACK_MS);
     this.#overload.stop();
@@ -365,11 +362,11 @@ export class Connections implements ConnectionHost {
   }
 
   /** Those that wait only for their client to read. */
-  #closeIdle(): void {
+  #closeIdle(isLate: boolean): void {
     for (const connection of this.#connections.values()) {
-      if (connection.pendingCount === 0) connection.close();
+      const isLongRead = connection.isInLongReply && connection.socket.writableLength > 0;
+      if (connection.pendingCount === 0 || (isLate && isLongRead)) connection.close();
     }
-    if (this.#connections.size > 0) this.clock.after(LAST_READ_MS, () => this.#closeIdle());
   }
 
   // --- Connections ---

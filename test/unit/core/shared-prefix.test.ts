@@ -21,3 +21,13 @@ test("it is the longest prefix of all keys", () => {
     { numRuns: 3_000 },
   );
 });
+
+test("it takes a dozen seeks at most, however the keys are nested", () => {
+  const keys = Array.from({ length: 400 }, (_, i) => `${"p".repeat(200)}${"a/".repeat(i)}x`).toSorted();
+  let seeks = 0;
+  const shared = sharedPrefix("", keys[0], (start) => {
+    seeks += 1;
+    return keys.find((key) => key >= start);
+  });
+  assert.deepEqual([shared, seeks <= 12], ["p".repeat(200), true]);
+});

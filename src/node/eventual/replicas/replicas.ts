@@ -146,6 +146,7 @@ export class EventualReplicas implements ReplicaHost {
     const countMax = reads.admit(EXPIRED_AT_ONCE, (count) => state.expiredKeys(nowMs, count));
     if (countMax === 0) return false;
     const { count, mayBeMore } = state.expire(nowMs, countMax);
+    if (mayBeMore && count < countMax) reads.noteFull(count);
     this.expiredKeys += count;
     return mayBeMore;
   }

@@ -2,9 +2,9 @@
 import assert from "node:assert/strict";
 import { connect, type Socket } from "node:net";
 import { type TestContext, test } from "node:test";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import type { RespLimits } from "../../../../src/server/resp/connections.js";
 import { startRespServer } from "../../../../src/server/resp/server.js";
-import { closeStalledReaders } from "../../../../src/server/resp/stalled-readers.js";
 import { HandClock } from "../../../support/hand-clock.js";
 import { LogRecorder } from "../../../support/log-recorder.js";
 import { MemoryDatabase } from "../../../support/memory-database.js";
@@ -72,13 +72,16 @@ test("long pipelines leave room for a connection with few commands", async (t) =
 test("a client that is silent in the middle of a large command loses its room when others need it", async (t) => {
   const { clock, send, call } = await start(t, { inputBytesMax: MIB + 1_000 });
   const setLarge = () => call("SET", "k", "v".repeat(100_000));
-  const silent = send(`*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$${MIB}\r\n`);
+  // To this setting a subscriber is never idle.
+  await call("CONFIG", "SET", "timeout", "300");
+  const silent = send(`SUBSCRIBE a\r\n*2\r\n$4\r\nPING\r\n$${MIB}\r\n`);
+  let heard = "";
+  silent.on("data", (part: Buffer) => (heard += part.toString()));
   await waitFor("it has all the room", async () => (await setLarge()).startsWith("-OVERLOADED"));
   clock.advance(4_000);
   assert.match(await setLarge(), /^-OVERLOADED/);
   clock.advance(2_000);
-  await waitFor("it is told", () => silent.readableLength > 0);
-  assert.match(String(silent.read()), /^-OVERLOADED/);
+  await waitFor("it is told", () => heard.includes("-OVERLOADED"));
   assert.equal(await setLarge(), "+OK\r\n");
 });
 
@@ -107,26 +110,37 @@ test("a client that stops reading in a long reply does not keep the server from 
   await stopping;
 });
 
-test("one that reads on is not closed, however long it takes", () => {
-  const clock = new HandClock();
-  const reader = {
-    isInLongReply: true,
-    socket: { writableLength: 1 },
-    outputBytes: 100,
-    isClosed: false,
-    close() {
-      this.isClosed = true;
-    },
+test("one that reads on after some seconds gets all of it, and the answer behind it", async (t) => {
+  const { clock, gate, send, call, stop } = await start(t);
+  await fillList(call, 30);
+  gate.isClosed = true;
+  const socket = send(
+    Buffer.concat([encodeRequest(["LRANGE", "list", "0", "-1"]), encodeRequest(["INCR", "n"])]),
+  );
+  await waitFor("both are taken", () => gate.waiting.length === 2);
+  for (const reply of gate.waiting.splice(0)) reply();
+  const isTrueInTurns = (isTrue: () => boolean) => () => {
+    clock.advance(0);
+    return isTrue();
   };
-  const cancel = closeStalledReaders(new Map([[1, reader]]), clock);
-  while (reader.outputBytes > 1) {
-    reader.outputBytes -= 1;
-    clock.advance(3_000);
+  await waitFor(
+    "the reply has begun",
+    isTrueInTurns(() => socket.readableLength > 0),
+  );
+  const stopping = stop();
+  for (let i = 0; i < 40; i += 1) {
+    clock.advance(100);
+    await nextTurn();
   }
-  assert.equal(reader.isClosed, false);
-  clock.advance(3_000);
-  assert.equal(reader.isClosed, true);
-  cancel();
+  let tail = "";
+  socket.on("data", (part: Buffer) => (tail = (tail + part.toString("latin1")).slice(-7)));
+  await waitFor(
+    "it has ended",
+    isTrueInTurns(() => socket.destroyed),
+    { everyMs: 1 },
+  );
+  assert.equal(tail, "x\r\n:1\r\n");
+  await stopping;
 });
 
 test("unknown commands have a share of a turn like others", async (t) => {
