@@ -270,7 +270,8 @@ const MOVING: readonly Mutant[] = [
     mistake: "A round does not wait for replicas that are still being filled, and may have the value.",
     file: "src/node/eventual/links/tombstone-rounds.ts",
     text: "this.#round.begin(state.vector, { origin: self, number: given }, members, others);",
-    replacement: `const filled = others.filter((other) => this.#links.standingOf(other)?.isComplete === true);
+    replacement: `const links = this.#links as RoundLinks & { standingOf(other: ReplicaId): Standing | undefined };
+    const filled = others.filter((other) => links.standingOf(other)?.isComplete === true);
     this.#round.begin(state.vector, { origin: self, number: given }, members, filled);`,
     attack: {
       ...MOVES,
